@@ -1,5 +1,5 @@
 # Two Lockstep nodes that join an existing Kafka cluster as brokers 1000 and 1001 (docs/joining.md). Linted, but not run in CI.
-# Passwords of REST travel in the clear here; https: docs/security.md.
+# REST passwords are sent unencrypted in this example. For HTTPS, see docs/security.md.
 # Replace the cluster's id and the controllers' addresses. The secret lockstep has the files "users" (docs/security.md) and
 # "secret.key", the same for all nodes: openssl rand -base64 32 > secret.key
 # kubectl create secret generic lockstep --from-file=users --from-file=secret.key
@@ -33,7 +33,7 @@ metadata:
   labels: { app: lockstep }
 spec:
   clusterIP: None
-  # Followers must find the nodes before they are ready: ready means that they lead again.
+  # Followers must reach a node before it is ready, because it is ready only once it leads again.
   publishNotReadyAddresses: true
   selector: { app: lockstep }
   ports:
@@ -56,7 +56,7 @@ metadata:
 spec:
   serviceName: lockstep
   replicas: 2
-  # All at once at the first start; updates go one by one, and wait until the node before is ready.
+  # Pods start in parallel. Updates still restart one pod at a time and wait until it is ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: lockstep }
@@ -83,7 +83,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            # The label is there from Kubernetes 1.28 on.
+            # This label requires Kubernetes 1.28 or later.
             - name: POD_INDEX
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
@@ -103,7 +103,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: rest }
             periodSeconds: 5
-          # A node that recovers its logs after a crash answers late; killed meanwhile it would begin anew.
+          # Allow time for log recovery after a crash. Killing the node would restart the recovery.
           startupProbe:
             httpGet: { path: /healthz, port: rest }
             periodSeconds: 5

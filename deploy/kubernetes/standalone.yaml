@@ -1,5 +1,5 @@
-# One standalone node, as for an edge site: a cluster of its own whose links pull from elsewhere. Linted, but not run in CI.
-# Passwords of REST travel in the clear here; https: docs/security.md.
+# One standalone node, for example at an edge site. Linted, but not run in CI.
+# REST passwords are sent unencrypted in this example. For HTTPS, see docs/security.md.
 # The secret lockstep-rest has a file "users" (docs/security.md): kubectl create secret generic lockstep-rest --from-file=users
 apiVersion: v1
 kind: ConfigMap
@@ -26,7 +26,7 @@ metadata:
   labels: { app: lockstep }
 spec:
   clusterIP: None
-  # A name for the pod from its start: clients come back to it.
+  # Publish the pod's DNS name during startup, so that clients can reconnect.
   publishNotReadyAddresses: true
   selector: { app: lockstep }
   ports:
@@ -62,7 +62,7 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: rest }
             periodSeconds: 5
-          # A node that recovers its logs after a crash answers late; killed meanwhile it would begin anew.
+          # Allow time for log recovery after a crash. Killing the node would restart the recovery.
           startupProbe:
             httpGet: { path: /healthz, port: rest }
             periodSeconds: 5

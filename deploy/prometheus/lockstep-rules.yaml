@@ -1,4 +1,4 @@
-# Alerts of Lockstep, for rule_files of prometheus.yml. What each of them means and what to do: docs/alerts.md.
+# Lockstep alerts, for rule_files in prometheus.yml. Runbooks: docs/alerts.md.
 # They rely on the job and the label "cluster" of scrape.yaml.
 groups:
   - name: lockstep-mirrors
@@ -14,7 +14,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Mirror {{ $labels.topic }} is {{ $value | humanizeDuration }} behind its source"
-          description: "The mirror has not held all that its source had for so long. A failover now would lose what was written since."
+          description: "The mirror has not caught up during this time. A failover now would lose the records that are not mirrored."
           runbook: docs/alerts.md#lockstepmirrorlagging
       - alert: LockstepMirrorLagGrowing
         expr: |
@@ -24,8 +24,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Mirror {{ $labels.topic }} falls further behind, by {{ $value | humanize }} records a second"
-          description: "More is written at the source than is mirrored, and it does not catch up."
+          summary: "The lag of mirror {{ $labels.topic }} is growing by {{ $value | humanize }} records per second"
+          description: "The source receives records faster than the link mirrors them."
           runbook: docs/alerts.md#lockstepmirrorlaggrowing
       - alert: LockstepMirrorFailed
         expr: max by (cluster, link, topic) (lockstep_mirror_state{state="FAILED"}) == 1
@@ -33,7 +33,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Mirror {{ $labels.topic }} has failed"
-          description: "At least one of its partitions is not mirrored any more, and does not go on by itself."
+          description: "At least one partition is no longer mirrored and needs operator action."
           runbook: docs/alerts.md#lockstepmirrorfailed
       - alert: LockstepMirrorPaused
         expr: max by (cluster, link, topic) (lockstep_mirror_state{state="PAUSED"}) == 1
@@ -41,7 +41,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "Mirror {{ $labels.topic }} has been paused for hours"
-          description: "The retention of the source goes on: what it deletes before the mirror is resumed will never be mirrored."
+          description: "Records that source retention deletes before the mirror is resumed will never be mirrored."
           runbook: docs/alerts.md#lockstepmirrorpaused
       - alert: LockstepTombstonesAtRisk
         expr: max by (cluster, link, topic) (lockstep_mirror_delete_retention_ratio) > 0.5
@@ -57,7 +57,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Mirror {{ $labels.topic }} has been waiting to stop for half an hour"
-          description: "A promote or a failover was accepted and cannot be finished; the topic is read-only meanwhile."
+          description: "A promote or failover cannot complete. The topic stays read-only until it does."
           runbook: docs/alerts.md#lockstepstopwaiting
       - alert: LockstepRecordsStranded
         expr: max by (cluster, link, topic) (lockstep_mirror_stranded_records) > 0
@@ -72,8 +72,8 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Topic {{ $labels.topic }} has been changing roles for a quarter of an hour"
-          description: "A reverse was accepted and does not come to its end; clients may be unable to write at either side."
+          summary: "The reverse of topic {{ $labels.topic }} has been pending for 15 minutes"
+          description: "The topic may be read-only on both clusters until the reverse completes."
           runbook: docs/alerts.md#locksteproleswaiting
       - alert: LockstepRestoreWaiting
         expr: max by (cluster, link, topic) (lockstep_mirror_state{state=~"PENDING_SETUP_FOR_RESTORE|PENDING_RESTORE"}) == 1
@@ -81,21 +81,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Topic {{ $labels.topic }} has been waiting to be restored for half an hour"
-          description: "A restore was accepted and does not come to its end; the topic is read-only meanwhile."
+          description: "The topic is read-only and is not mirrored until the restore completes."
           runbook: docs/alerts.md#locksteprestorewaiting
       - alert: LockstepIncident
         expr: sum by (cluster, kind) (increase(lockstep_incidents_total{kind!="fence_changed"}[15m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: "An incident of kind {{ $labels.kind }} befell a mirror"
-          description: "Something happened to a mirror or its source that may mean lost data, or a copy that is none any more."
+          summary: "A mirror reported an incident of kind {{ $labels.kind }}"
+          description: "Records may have been lost, or the mirror may differ from its source. Check the mirror's history."
           runbook: docs/alerts.md#lockstepincident
       - alert: LockstepFenceChanged
         expr: sum by (cluster) (increase(lockstep_fence_changes_total[15m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: "Somebody changed the write fence of a mirror"
-          description: "Configs or ACLs that keep clients from writing to mirrors were changed by others, and restored. In between somebody may have written."
+          summary: "The write fence of a mirror was changed externally"
+          description: "Lockstep restored the configs or ACLs that keep the mirror read-only. Clients may have written to it before that."
           runbook: docs/alerts.md#lockstepfencechanged
   - name: lockstep-links
     rules:
@@ -104,8 +104,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The source of link {{ $labels.link }} does not answer"
-          description: "Several probes in a row have failed. Mirrors stay readable and are not brought up to date."
+          summary: "The source of link {{ $labels.link }} is unavailable"
+          description: "Several consecutive probes have failed. Mirrors stay readable but receive no new records."
           runbook: docs/alerts.md#locksteplinkunavailable
       - alert: LockstepLinkFailed
         expr: max by (cluster, link) (lockstep_link_state{state="FAILED"}) == 1
@@ -113,7 +113,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Link {{ $labels.link }} has failed"
-          description: "The source refuses the link in a way that usually needs a change by somebody: a login, a right, another cluster at its address."
+          description: "The link usually needs operator action. Check its credentials, its permissions and the source cluster id."
           runbook: docs/alerts.md#locksteplinkfailed
       - alert: LockstepLinkPaused
         expr: max by (cluster, link) (lockstep_link_state{state="PAUSED"}) == 1
@@ -121,23 +121,23 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "Link {{ $labels.link }} has been paused for hours"
-          description: "The retention of the source goes on: what it deletes before the link is resumed will never be mirrored."
+          description: "Records that source retention deletes before the link is resumed will never be mirrored."
           runbook: docs/alerts.md#locksteplinkpaused
       - alert: LockstepTaskFailing
         expr: max by (cluster, link, task) (lockstep_link_task_state{state="IN_ERROR"}) == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Task {{ $labels.task }} of link {{ $labels.link }} fails"
-          description: "What the task keeps in step (configs, partitions, offsets of groups, ACLs, new topics) is not, for at least one of its items."
+          summary: "Task {{ $labels.task }} of link {{ $labels.link }} is failing"
+          description: "The task cannot sync at least one config, partition, group offset, ACL or new topic."
           runbook: docs/alerts.md#locksteptaskfailing
       - alert: LockstepGroupOffsetsConflict
         expr: sum by (cluster, link) (increase(lockstep_group_offsets_skipped_total{reason="CONFLICT"}[15m])) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "Link {{ $labels.link }} does not write offsets that somebody else has committed here"
-          description: "After a failover these groups would go on where the other commit left them, not where they were at the source."
+          summary: "Link {{ $labels.link }} skips group offsets that conflict with local commits"
+          description: "After a failover, these groups would resume from the local commit instead of the source's."
           runbook: docs/alerts.md#lockstepgroupoffsetsconflict
       - alert: LockstepGroupOffsetsStale
         expr: sum by (cluster, link) (lockstep_group_offsets{state=~"STALE|INCOMPLETE"}) > 0
@@ -152,8 +152,8 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "No node of cluster {{ $labels.cluster }} decides on links"
-          description: "Mirrors that are led go on; no verb, no sync and no change of a link is possible."
+          summary: "Cluster {{ $labels.cluster }} has no link coordinator"
+          description: "Partitions led by a Lockstep node are still mirrored. Mirror actions, syncs and link changes are unavailable."
           runbook: docs/alerts.md#lockstepnocoordinator
   - name: lockstep-nodes
     rules:
@@ -162,8 +162,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Node {{ $labels.instance }} does not answer"
-          description: "The process has ended, or hangs, or cannot be reached. When it joined a cluster, others lead in its place."
+          summary: "Node {{ $labels.instance }} is down"
+          description: "The process has exited, hangs or is unreachable. In joined mode, other replicas take over its partitions."
           runbook: docs/alerts.md#lockstepnodedown
       - alert: LockstepNodeHung
         expr: |
@@ -172,8 +172,8 @@ groups:
           sum by (cluster, instance) (increase(lockstep_main_loop_stalls_total[10m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: "The main thread of node {{ $labels.instance }} stood still"
-          description: "For seconds nothing was answered and nothing was mirrored. A node that joined a cluster asks to be fenced meanwhile."
+          summary: "The main thread of node {{ $labels.instance }} was blocked"
+          description: "The node served no requests and mirrored nothing for several seconds. A joined node requests fencing while it is blocked."
           runbook: docs/alerts.md#lockstepnodehung
       - alert: LockstepDiskFilling
         expr: min by (cluster, instance) (lockstep_disk_free_bytes / lockstep_disk_size_bytes) < 0.15
@@ -195,7 +195,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Node {{ $labels.instance }} has replicas that cannot work"
+          summary: "Node {{ $labels.instance }} has impaired replicas"
           description: "A log cannot be opened, waits for its followers, or lacks records that a follower has."
           runbook: docs/alerts.md#lockstepreplicasimpaired
       - alert: LockstepDamagedLeader
@@ -210,8 +210,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
-          description: "At the limit it can open no segment and take no connection."
+          summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptor limit"
+          description: "At the limit, the node cannot open segments or accept connections."
           runbook: docs/alerts.md#lockstepfilesnearlimit
   - name: lockstep-joined
     rules:
@@ -221,28 +221,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Node {{ $labels.node }} is fenced by cluster {{ $labels.cluster }}"
-          description: "It leads nothing: its mirrors are led by a stand-in, or are not mirrored."
+          description: "The node leads no partitions. Its mirrors continue only if they have a standby."
           runbook: docs/alerts.md#lockstepnodefenced
       - alert: LockstepHeartbeatsLate
         expr: max by (cluster, instance) (lockstep_membership_heartbeat_age_seconds) > 4.5
         labels: { severity: warning }
         annotations:
-          summary: "No controller has answered a heartbeat of {{ $labels.instance }} for {{ $value | humanizeDuration }}"
+          summary: "Node {{ $labels.instance }} has received no heartbeat response for {{ $value | humanizeDuration }}"
           description: "After broker.session.timeout.ms (9 s) the node is fenced."
           runbook: docs/alerts.md#lockstepheartbeatslate
       - alert: LockstepMetadataStopped
         expr: max by (cluster, instance) (lockstep_membership_metadata_stopped) == 1
         labels: { severity: critical }
         annotations:
-          summary: "Node {{ $labels.instance }} does not understand the metadata of its cluster"
-          description: "The cluster was upgraded beyond what this version of Lockstep knows. The node has asked to be fenced."
+          summary: "Node {{ $labels.instance }} cannot apply the cluster metadata"
+          description: "This version of Lockstep does not support the upgraded cluster. The node has requested fencing and must be upgraded."
           runbook: docs/alerts.md#lockstepmetadatastopped
       - alert: LockstepMetadataBehind
         expr: min by (cluster, instance) (min_over_time(lockstep_membership_metadata_lag[10m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} does not catch up with the metadata of its cluster"
-          description: "It decides on what was; other brokers' controlled shutdowns wait for it."
+          summary: "Node {{ $labels.instance }} lags behind the cluster metadata"
+          description: "The node uses stale metadata and delays the controlled shutdown of other brokers."
           runbook: docs/alerts.md#lockstepmetadatabehind
       - alert: LockstepIsrTooSmall
         expr: sum by (cluster) (lockstep_mirror_partitions_below_min_java_isr) > 0
@@ -250,7 +250,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} mirror partitions have too few Kafka brokers in sync"
-          description: "A promote waits until min.insync.replicas brokers are in sync; a failover would rest on fewer copies."
+          description: "A promote waits until min.insync.replicas brokers are in sync. A failover would proceed with fewer replicas."
           runbook: docs/alerts.md#lockstepisrtoosmall
       - alert: LockstepMirrorsLedByKafka
         expr: max by (cluster) (lockstep_mirror_partitions_misplaced{condition="LED_BY_KAFKA"}) > 0
@@ -258,7 +258,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} mirror partitions are led by Kafka brokers"
-          description: "They are readable and not mirrored."
+          description: "These partitions are readable but receive no new records."
           runbook: docs/alerts.md#lockstepmirrorsledbykafka
       - alert: LockstepMirrorsWithoutLeader
         expr: max by (cluster) (lockstep_mirror_partitions_misplaced{condition="WITHOUT_LEADER"}) > 0
@@ -266,21 +266,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} mirror partitions have no leader"
-          description: "They can neither be read nor mirrored."
+          description: "These partitions can be neither read nor mirrored."
           runbook: docs/alerts.md#lockstepmirrorswithoutleader
       - alert: LockstepMirrorsMisplaced
         expr: max by (cluster, condition) (lockstep_mirror_partitions_misplaced{condition=~"OFF_LOCKSTEP|NOT_PREFERRED"}) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} mirror partitions are not where they belong ({{ $labels.condition }})"
-          description: "Somebody moved them with Kafka's tools. Nothing is moved back without being asked."
+          summary: "{{ $value }} mirror partitions are misplaced ({{ $labels.condition }})"
+          description: "The partitions were reassigned outside Lockstep, which does not move them back automatically."
           runbook: docs/alerts.md#lockstepmirrorsmisplaced
       - alert: LockstepForeignPartitions
         expr: max by (cluster) (lockstep_foreign_partitions) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} partitions that are no mirrors stay on Lockstep nodes"
+          summary: "{{ $value }} partitions of ordinary topics remain on Lockstep nodes"
           description: "They go offline with the node if they have no other replica."
           runbook: docs/alerts.md#lockstepforeignpartitions

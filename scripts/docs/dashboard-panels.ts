@@ -164,7 +164,7 @@ export const dashboardSections: readonly DashboardSection[] = [
         },
       },
       {
-        title: 'Processor',
+        title: 'CPU',
         text: 'Of one core: the main thread decides and moves bytes, a few others write files and compress.',
         kind: 'timeseries',
         unit: 'percentunit',
