@@ -51,7 +51,7 @@ function installDependencies() {
   // npm ci empties what a link points to, which others may be using.
   if (lstatSync(dirname(stamp), { throwIfNoEntry: false })?.isSymbolicLink())
     throw new Error(
-      `${dirname(stamp)} is a link to dependencies that do not fit this package-lock.json: remove the link and run again`,
+      `${dirname(stamp)} is a symbolic link to dependencies that do not match this package-lock.json: remove the link and run again`,
     )
   say('installing dependencies ...')
   npm(['ci', '--include=dev', '--ignore-scripts'], root)
@@ -68,7 +68,7 @@ function buildPage(nodePath) {
   const result = spawnSync(nodePath, [join(root, 'scripts', 'build-page.ts'), '--if-changed'], {
     stdio: ['ignore', 2, 2],
   })
-  if (result.status !== 0) throw new Error('the page could not be built')
+  if (result.status !== 0) throw new Error('the web UI could not be built')
 }
 
 /** One process provisions at a time; the others wait. A lock left by a killed process is taken over after a while. */

@@ -6,10 +6,11 @@ import { hasJava } from '../test/requirements.ts'
 import { playJoinedLive } from './joined-demo/live-scene.ts'
 import { playJoinedOnce } from './joined-demo/once-scene.ts'
 
-const usage = `usage: npm start -- --join [--once]
-  --join  starts an Apache Kafka to mirror from, and an Apache Kafka cluster that a Lockstep node joins, live until Ctrl-C
-  --once  mirrors 200 000 records, kills the source, fails over, compares every replica, and ends
-  --records <count>  other than 200 000`
+const usage =
+  'usage: npm start -- --join [--once]\n' +
+  '  --join  run a source Kafka cluster and a Kafka cluster with a joined Lockstep node, until Ctrl-C\n' +
+  '  --once  mirror 200,000 records, kill the source, fail over, compare every replica and exit\n' +
+  '  --records <count>  number of records (default: 200000)'
 const WITHOUT_JAVA = `The demo with Apache Kafka needs Java 17 or newer (java and javac) and Maven (mvn) on the PATH, which fetches Apache Kafka 4.4.0.
 Without --join the demo needs neither.`
 const RECORDS_DEFAULT = '200000'

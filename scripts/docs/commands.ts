@@ -12,12 +12,12 @@ export function commandsPage(): Page {
     title: 'Commands',
     sources: ['src/cli/command-table.ts', 'src/bin/node-commands.ts'],
     body: [
-      'All but `server`, `demo`, `user hash` and `completion` ask a node over REST. Exit codes: 0 done, 1 failed, 2 wrong usage, 3 some of several failed, or differences were found, 4 the node cannot be reached, 130 waiting was ended with Ctrl-C.',
+      'Commands call the REST API of a node, except `server`, `demo`, `kill-switch`, `tail read`, `user hash` and `completion`. Exit codes: 0 success, 1 failure, 2 usage error, 3 partial failure or differences found, 4 node unreachable, 130 wait interrupted with Ctrl-C.',
       table(
         ['command', 'does'],
         rows.map(row => [`[${code(row.path)}](#${anchor(row)})`, plain(row.text)]),
       ),
-      '## Options of every command',
+      '## Global options',
       optionTable(GLOBAL_OPTIONS),
       ...rows.flatMap(commandParts),
     ].join('\n\n'),

@@ -27,8 +27,8 @@ export const dashboardSections: readonly DashboardSection[] = [
     title: 'Now',
     panels: [
       {
-        title: 'Mirrors that failed',
-        text: 'Do not go on by themselves: alert LockstepMirrorFailed.',
+        title: 'Failed mirrors',
+        text: 'These mirrors need operator action. See the alert LockstepMirrorFailed.',
         kind: 'stat',
         queries: {
           failed: `count(max by (cluster, link, topic) (lockstep_mirror_state{${ofLinks},state="FAILED"}) == 1) or vector(0)`,
@@ -36,8 +36,8 @@ export const dashboardSections: readonly DashboardSection[] = [
         redFrom: 1,
       },
       {
-        title: 'Links without their source',
-        text: 'UNAVAILABLE or FAILED.',
+        title: 'Links down',
+        text: 'Links in state UNAVAILABLE or FAILED.',
         kind: 'stat',
         queries: {
           links: `count(max by (cluster, link) (lockstep_link_state{${ofLinks},state=~"UNAVAILABLE|FAILED"}) == 1) or vector(0)`,
@@ -45,8 +45,8 @@ export const dashboardSections: readonly DashboardSection[] = [
         redFrom: 1,
       },
       {
-        title: 'Worst lag',
-        text: 'How long ago the mirror that is furthest behind last held all that its source had.',
+        title: 'Maximum lag',
+        text: 'Time since the slowest mirror last caught up with its source.',
         kind: 'stat',
         unit: 's',
         queries: { lag: `max(lockstep_mirror_lag_seconds{${ofLinks}})` },
@@ -54,7 +54,7 @@ export const dashboardSections: readonly DashboardSection[] = [
       },
       {
         title: 'Tasks in error',
-        text: 'Syncs of configs, partitions, groups, ACLs and new topics that could not do all they should.',
+        text: 'Config, partition, offset, ACL and topic syncs that report errors.',
         kind: 'stat',
         queries: {
           tasks: `count(max by (cluster, link, task) (lockstep_link_task_state{${ofLinks},state="IN_ERROR"}) == 1) or vector(0)`,
@@ -62,15 +62,15 @@ export const dashboardSections: readonly DashboardSection[] = [
         redFrom: 1,
       },
       {
-        title: 'Incidents in a day',
-        text: 'Truncations at the source, ranges lost to its retention, corruption, changed fences.',
+        title: 'Incidents in 24 hours',
+        text: 'Source truncations, offsets lost to source retention, corruption and write fence changes.',
         kind: 'stat',
         queries: { incidents: `sum(increase(lockstep_incidents_total{${ofCluster}}[1d]))` },
         redFrom: 1,
       },
       {
         title: 'Mirrors',
-        text: 'By state. More than ACTIVE and STOPPED wants a look.',
+        text: 'Mirrors by state. Check any state other than ACTIVE and STOPPED.',
         kind: 'table',
         queries: {
           '{{state}}': `sum by (state) (max by (cluster, link, topic, state) (lockstep_mirror_state{${ofMirrors}})) > 0`,
@@ -83,28 +83,28 @@ export const dashboardSections: readonly DashboardSection[] = [
     panels: [
       {
         title: 'Lag in time',
-        text: 'The worst partition of each mirror.',
+        text: 'Maximum over the partitions of each mirror.',
         kind: 'timeseries',
         unit: 's',
         queries: { '{{link}} {{topic}}': `topk(20, max by (link, topic) (lockstep_mirror_lag_seconds{${ofMirrors}}))` },
       },
       {
         title: 'Lag in records',
-        text: 'Against the high watermark of the source; all partitions of a mirror together.',
+        text: 'Distance to the source high watermark, summed over the partitions of each mirror.',
         kind: 'timeseries',
         unit: 'short',
         queries: { '{{link}} {{topic}}': `topk(20, sum by (link, topic) (lockstep_mirror_lag_records{${ofMirrors}}))` },
       },
       {
         title: 'Mirrored bytes',
-        text: 'As they lie on disk, compressed by whoever produced them.',
+        text: "Size on disk, with the producer's compression.",
         kind: 'timeseries',
         unit: 'Bps',
         queries: { '{{link}}': `sum by (link) (rate(lockstep_mirror_bytes_total{${ofMirrors}}[5m]))` },
       },
       {
         title: 'Mirrored batches',
-        text: 'Bytes per batch say how well producers at the source fill them; small ones cost most.',
+        text: "Small batches cost the most CPU time per byte. The source's producers determine the batch size.",
         kind: 'timeseries',
         unit: 'reqps',
         queries: { '{{link}}': `sum by (link) (rate(lockstep_mirror_batches_total{${ofMirrors}}[5m]))` },
@@ -115,8 +115,8 @@ export const dashboardSections: readonly DashboardSection[] = [
     title: 'Links',
     panels: [
       {
-        title: 'Sources: time to answer',
-        text: 'What 99 % of the requests took that do not wait for data.',
+        title: 'Source request latency',
+        text: '99th percentile, excluding requests that wait for data.',
         kind: 'timeseries',
         unit: 's',
         queries: {
@@ -124,15 +124,15 @@ export const dashboardSections: readonly DashboardSection[] = [
         },
       },
       {
-        title: 'Held back',
-        text: 'Share of time for which fetches waited for the throttle of the link or of the source; above 1 with several connections.',
+        title: 'Fetch throttle time',
+        text: 'Fraction of time that the link or the source throttled fetches. It can exceed 1 with several connections.',
         kind: 'timeseries',
         unit: 'percentunit',
         queries: { '{{link}}': `sum by (link) (rate(lockstep_fetch_throttle_seconds{${ofLinks}}[5m]))` },
       },
       {
         title: 'Tasks: time since the last success',
-        text: 'Grows from one period to the next and falls back.',
+        text: 'Resets after each successful run.',
         kind: 'timeseries',
         unit: 's',
         queries: {
@@ -140,8 +140,8 @@ export const dashboardSections: readonly DashboardSection[] = [
         },
       },
       {
-        title: 'Offsets of groups',
-        text: 'Written here, and not written, by reason.',
+        title: 'Group offsets',
+        text: 'Synced offsets, and skipped offsets by reason.',
         kind: 'timeseries',
         unit: 'reqps',
         queries: {
@@ -165,7 +165,7 @@ export const dashboardSections: readonly DashboardSection[] = [
       },
       {
         title: 'CPU',
-        text: 'Of one core: the main thread decides and moves bytes, a few others write files and compress.',
+        text: 'CPU usage relative to one core, including the threads for file I/O and compression.',
         kind: 'timeseries',
         unit: 'percentunit',
         queries: {
@@ -174,14 +174,14 @@ export const dashboardSections: readonly DashboardSection[] = [
       },
       {
         title: 'Memory',
-        text: 'Resident; buffers of fetches and answers are bounded by properties.',
+        text: 'Resident memory. Node properties limit the fetch and response buffers.',
         kind: 'timeseries',
         unit: 'bytes',
         queries: { '{{instance}}': `process_resident_memory_bytes{${ofCluster}} and on (job, instance) lockstep_info` },
       },
       {
-        title: 'Delay of the main thread',
-        text: 'The longest since the scrape before. A few ms are usual, 3 s ask for a fence.',
+        title: 'Event loop lag',
+        text: 'Maximum since the previous scrape. A few ms are normal. At 3 s, a joined node requests fencing.',
         kind: 'timeseries',
         unit: 's',
         queries: {
@@ -189,7 +189,7 @@ export const dashboardSections: readonly DashboardSection[] = [
         },
       },
       {
-        title: 'Groups and transactions here',
+        title: 'Groups and transactions',
         text: 'Members of groups that the nodes coordinate, and the oldest open transaction.',
         kind: 'timeseries',
         queries: {
@@ -200,24 +200,24 @@ export const dashboardSections: readonly DashboardSection[] = [
     ],
   },
   {
-    title: 'Nodes among Kafka brokers',
+    title: 'Joined mode',
     panels: [
       {
         title: 'Fenced nodes',
-        text: '1: the cluster keeps the node from leading.',
+        text: '1 if the controller has fenced the node, so that it cannot lead partitions.',
         kind: 'state-timeline',
         queries: { 'node {{node}}': `max by (node) (lockstep_node_fenced{${ofCluster}})` },
         redFrom: 1,
       },
       {
         title: 'Kafka brokers in sync',
-        text: 'Of the worst partition of each mirror. What min.insync.replicas wants is what a promote waits for.',
+        text: 'Minimum over the partitions of each mirror. A promote waits until it reaches min.insync.replicas.',
         kind: 'timeseries',
         queries: { '{{topic}}': `bottomk(20, min by (topic) (lockstep_mirror_java_isr{${ofCluster}}))` },
       },
       {
-        title: 'Mirrors in the wrong place',
-        text: 'LED_BY_KAFKA and WITHOUT_LEADER are not mirrored.',
+        title: 'Misplaced partitions',
+        text: 'Partitions that are LED_BY_KAFKA or WITHOUT_LEADER are not mirrored.',
         kind: 'timeseries',
         queries: {
           '{{condition}}': `max by (condition) (lockstep_mirror_partitions_misplaced{${ofCluster}})`,
@@ -225,8 +225,8 @@ export const dashboardSections: readonly DashboardSection[] = [
         },
       },
       {
-        title: 'Metadata not followed yet',
-        text: 'Records of the cluster that a node has not applied; back to 0 within a second.',
+        title: 'Metadata lag',
+        text: 'Metadata records that a node has not applied. It normally returns to 0 within a second.',
         kind: 'timeseries',
         queries: { '{{instance}}': `max by (instance) (lockstep_membership_metadata_lag{${ofCluster}})` },
       },

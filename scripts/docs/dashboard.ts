@@ -76,7 +76,7 @@ export function dashboard() {
   return {
     uid: 'lockstep',
     title: 'Lockstep',
-    description: 'Links, mirrors and nodes of Lockstep. Alerts and what to do: docs/alerts.md.',
+    description: 'Lockstep links, mirrors and nodes. Alert runbooks: docs/alerts.md.',
     tags: ['kafka', 'lockstep'],
     schemaVersion: 39,
     editable: true,

@@ -28,7 +28,7 @@ export function errorsPage(): Page {
     title: 'Errors',
     sources: errorTables.map(({ source }) => source),
     body: [
-      'A REST answer has the status, and in its body `error_code`, `message` and, where a person can act, `hint`. What stands in braces is filled in. Retriable means that the same request may succeed later without any change.',
+      'The body of a REST error response has `error_code`, `message` and, if there is a remedy, `hint`. Braces mark placeholders. Retriable means that the same request may succeed later.',
       ...errorTables.flatMap(({ title, errors }) => [
         `## ${title}`,
         table(

@@ -13,7 +13,7 @@ export function kafkaApisPage(): Page {
     title: 'Kafka APIs',
     sources: ['src/broker/handlers/table.ts'],
     body: [
-      'Served on the Kafka listeners. The announced versions are what ApiVersions tells clients, where that differs.',
+      'The Kafka listeners serve these APIs. The versions announced by ApiVersions are listed where they differ.',
       table(
         ['key', 'API', 'versions', 'announced', 'versions of Kafka 4.4.0'],
         handlers.map(({ key, name, versions, announced }) => [
@@ -24,7 +24,7 @@ export function kafkaApisPage(): Page {
           kafkaRange(key),
         ]),
       ),
-      `Known and not served: ${others.join(', ')}.`,
+      `Not supported: ${others.join(', ')}.`,
     ].join('\n\n'),
   }
 }

@@ -17,16 +17,16 @@ export function linkPropertiesPage(): Page {
   const synonyms = Object.entries(linkConfigSynonyms).map(([other, key]) => `${code(other)} for ${code(key)}`)
   return {
     name: 'link-properties.md',
-    title: 'Properties of a link',
+    title: 'Link properties',
     sources: ['src/link/configs/link-config-rows.ts', 'src/link/configs/security-config-rows.ts'],
     body: [
       `Durations are in milliseconds, sizes in bytes. Also accepted: ${synonyms.join(', ')}.`,
-      table(['property', 'type', 'default', 'allowed', 'may be changed', 'meaning'], lines),
+      table(['property', 'type', 'default', 'allowed', 'updatable', 'meaning'], lines),
     ].join('\n\n'),
   }
 }
 
 function propertyLine(key: string, row: ConfigRow<unknown>): string[] {
-  const secret = row.sensitive ? ' Never shown.' : ''
+  const secret = row.sensitive ? ' The value is never returned.' : ''
   return [code(key), row.type, defaultText(row), plain(row.allowed ?? ''), yesNo(row.mutable), plain(row.doc) + secret]
 }

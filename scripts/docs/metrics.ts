@@ -72,7 +72,7 @@ export async function metricsPage(): Promise<Page> {
       'src/node/storage-health.ts',
     ],
     body: [
-      'Served as Prometheus text under `/metrics` of the REST listener, together with the usual figures of the process (`process_*`: processor time, memory, file descriptors) and of Node.js (`nodejs_*`: event loop lag, heap, garbage collection).',
+      'The REST listener serves these metrics at `/metrics` in the Prometheus text format, together with the standard process metrics (`process_*`: CPU time, memory, file descriptors) and Node.js metrics (`nodejs_*`: event loop lag, heap, garbage collection).',
       table(
         ['metric', 'type', 'labels', 'meaning'],
         own.map(({ name, type, labels, help }) => [code(name), type, labels.map(code).join(', '), plain(help)]),

@@ -16,28 +16,34 @@ import { code, type Page, table, yesNo } from './markdown.ts'
 
 /** Every event and what it is; the compiler sees to it that none is missing. */
 const EVENTS: Record<MirrorTopicEvent, string> = {
-  create: 'somebody, or auto-create, makes a mirror of a source topic',
-  pause: 'somebody asks to stop fetching for a while',
-  resume: 'somebody asks to fetch again',
-  promote: 'somebody asks for the planned end of mirroring, with nothing missing',
-  caughtUp: 'the engine has done what the state was waiting for',
-  failover: 'somebody asks for the end of mirroring now, with whatever is missing',
-  fail: 'the engine cannot continue by itself',
-  reverse: 'somebody asks to turn the direction round',
-  restore: 'somebody asks to truncate to the last common offset and mirror again',
-  peerReverses: 'the cluster that mirrors this topic turns the direction round',
-  peerWithdraws: 'the source of a reverse is to stay the source',
-  delete: 'somebody deletes the topic',
+  create: 'the operator or auto-creation creates a mirror of a source topic',
+  pause: 'the operator pauses fetching',
+  resume: 'the operator resumes fetching',
+  promote: 'the operator stops mirroring once the mirror has caught up',
+  caughtUp: 'the pending work has completed',
+  failover: 'the operator stops mirroring immediately, regardless of lag',
+  fail: 'mirroring cannot continue without operator action',
+  reverse: 'the operator reverses the direction of mirroring',
+  restore: 'the operator truncates the topic to the last common offset and mirrors it again',
+  peerReverses: 'the cluster that mirrors this topic starts a reverse',
+  peerWithdraws: 'a reverse is cancelled, and the source remains the source',
+  delete: 'the topic is deleted',
 }
 
 const OUTCOMES: Record<Exclude<Outcome['kind'], 'to'>, { readonly cell: string; readonly meaning: string }> = {
-  same: { cell: 'same', meaning: 'accepted, nothing changes' },
-  hold: { cell: 'held', meaning: 'the state stays, the flag `held` is set' },
-  unhold: { cell: 'continues', meaning: 'the state stays, the flag `held` is cleared' },
-  'active-or-paused': { cell: 'ACTIVE or PAUSED', meaning: 'PAUSED where the verb that led here asked for it' },
-  'as-before': { cell: 'as before', meaning: 'STOPPED where the topic had been a mirror before, else none' },
-  'failed-from': { cell: 'as it failed', meaning: 'the state that it failed from; a promote resumes as ACTIVE' },
-  'already-stopped': { cell: 'refused: already stopped', meaning: 'refused, since the verb has done its work' },
+  same: { cell: 'same', meaning: 'accepted without effect' },
+  hold: { cell: 'held', meaning: 'sets the flag `held` and keeps the state' },
+  unhold: { cell: 'continues', meaning: 'clears the flag `held` and keeps the state' },
+  'active-or-paused': { cell: 'ACTIVE or PAUSED', meaning: 'PAUSED if the original action requested it' },
+  'as-before': { cell: 'previous state', meaning: 'STOPPED if the topic was a mirror before, otherwise none' },
+  'failed-from': {
+    cell: 'state before the failure',
+    meaning: 'the state before the failure; a failed promote resumes as ACTIVE',
+  },
+  'already-stopped': {
+    cell: 'rejected: already stopped',
+    meaning: 'rejected, because the action has already completed',
+  },
 }
 
 const states = Object.keys(mirrorTopicTable) as MirrorTopicState[]
@@ -47,20 +53,20 @@ const events = Object.keys(EVENTS) as MirrorTopicEvent[]
 export function mirrorStatesPage(): Page {
   return {
     name: 'mirror-states.md',
-    title: 'States of a mirror topic',
+    title: 'Mirror topic states',
     sources: ['src/link/states/mirror-topic-state.ts', 'src/link/states/mirror-topic-error.ts'],
     body: [
-      '`none` stands for an ordinary topic or no topic. An empty cell means that the pair is refused, with the state, the verb and the verbs that are possible in the message.',
+      '`none` means an ordinary topic or no topic. An empty cell means that the action is rejected, with an error that lists the allowed actions.',
       table(['state', ...events.map(code)], states.map(stateRow)),
       table(
-        ['event', 'what it is'],
+        ['event', 'description'],
         events.map(event => [code(event), EVENTS[event]]),
       ),
       table(
         ['outcome', 'meaning'],
         Object.values(OUTCOMES).map(({ cell, meaning }) => [cell, meaning]),
       ),
-      '## Diagram\n\nWithout `delete`, which is possible in every state.',
+      '## Diagram\n\nThe diagram omits `delete`, which is allowed in every state.',
       `\`\`\`mermaid\n${diagram()}\n\`\`\``,
       '## What a state means',
       table(
@@ -73,7 +79,7 @@ export function mirrorStatesPage(): Page {
           state === 'none' ? '' : allowedVerbs(state).map(code).join(', '),
         ]),
       ),
-      'Shown instead of ACTIVE while it lasts: `LINK_PAUSED`, `LINK_FAILED`, `SOURCE_UNAVAILABLE`.',
+      'The statuses `LINK_PAUSED`, `LINK_FAILED` and `SOURCE_UNAVAILABLE` are shown instead of ACTIVE while they apply.',
       `## Mirror topic errors\n\n\`mirror_topic_error\` is one of ${mirrorTopicErrors.map(code).join(', ')}.`,
     ].join('\n\n'),
   }
@@ -111,15 +117,15 @@ function targets(outcome: Outcome | undefined): { target: MirrorTopicState; when
     case 'active-or-paused':
       return [
         { target: 'ACTIVE', when: '' },
-        { target: 'PAUSED', when: 'as asked for' },
+        { target: 'PAUSED', when: 'if requested' },
       ]
     case 'as-before':
       return [
         { target: 'STOPPED', when: 'was a mirror' },
-        { target: 'none', when: 'was none' },
+        { target: 'none', when: 'was not a mirror' },
       ]
     case 'failed-from':
-      return [{ target: 'ACTIVE', when: 'or the state it failed from' }]
+      return [{ target: 'ACTIVE', when: 'or the state before the failure' }]
     default:
       return []
   }

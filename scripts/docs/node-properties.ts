@@ -8,7 +8,7 @@ import { defaultText } from './config-text.ts'
 import { code, type Page, plain, table } from './markdown.ts'
 
 /** Where and how a Kafka property may change while the node runs. */
-const DYNAMIC = { broker: 'per broker', cluster: 'per broker or for all' } as const
+const DYNAMIC = { broker: 'per broker', cluster: 'per broker or cluster-wide' } as const
 
 /** The page. */
 export function nodePropertiesPage(): Page {
@@ -17,19 +17,19 @@ export function nodePropertiesPage(): Page {
   const applied = configs.filter(config => config.applied)
   return {
     name: 'node-properties.md',
-    title: 'Properties of a node',
+    title: 'Node properties',
     sources: ['src/node/own-properties.ts', 'src/metadata/broker-configs.ts', 'src/metadata/applied-properties.ts'],
     body: [
-      'Read from the file of `lockstep server --config FILE`.',
-      '## Of Lockstep',
+      'Set these properties in the file passed to `lockstep server --config FILE`.',
+      '## Lockstep properties',
       table(
         ['property', 'type', 'default', 'allowed', 'meaning'],
         own.map(([name, row]) => [code(name), row.type, defaultText(row), plain(row.allowed ?? ''), plain(row.doc)]),
       ),
-      '## Of Kafka',
-      `${applied.length} of Kafka's properties have an effect here. The other ${configs.length - applied.length} that Kafka 4.3.1 knows are accepted with one warning, so that a file written for Kafka can be used; names that it does not know are refused, with the nearest one that it does.`,
+      '## Kafka properties',
+      `A node applies ${applied.length} of Kafka's properties. It ignores the other ${configs.length - applied.length} properties of Kafka 4.3.1 with one warning, so you can reuse a broker's file. It rejects unknown names and suggests the closest match.`,
       table(
-        ['property', 'type', 'default', 'allowed', 'changes while running', 'meaning'],
+        ['property', 'type', 'default', 'allowed', 'dynamic update', 'meaning'],
         applied.map(({ name, property, row }) => [
           code(name),
           property.type,

@@ -47,17 +47,17 @@ export async function restAccessPage(): Promise<Page> {
         answer.stream().destroy()
         cells.push([...new Set(asked.map(textOf))].join(', ') || 'a login')
       }
-      rows.push([method, code(path), isOpenPath(path) ? 'nothing, not even a login' : cells.join('; or ')])
+      rows.push([method, code(path), isOpenPath(path) ? 'no authentication' : cells.join('; or ')])
     }
   } finally {
     await app.close()
   }
   return {
     name: 'rest-access.md',
-    title: 'Who may call what',
+    title: 'REST API permissions',
     sources: ['src/rest/routes'],
     body: [
-      'What the caller of a route needs, as ACLs of Kafka say it. Names in braces are those of the path or of the body; for a batch every named topic is asked about; what is needed where a pattern selects them comes after "or". Without an authorizer whoever logs in may do everything.',
+      'The table lists the Kafka ACLs that each route requires. Names in braces come from the path or the body. A batch request is authorized for each named topic. The permission after "or" applies when a pattern selects the topics. Without an authorizer, every authenticated user has full access.',
       table(['method', 'path', 'needs'], rows),
     ].join('\n\n'),
   }

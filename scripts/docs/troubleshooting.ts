@@ -7,14 +7,12 @@ type Row = ErrorRow<unknown>
 
 /** What a kind of refusal asks for; a row may have a hint of its own besides. */
 function adviceOf({ retriable, status }: Row): string {
-  if (retriable)
-    return 'Nothing is wrong with the request: try it again. If it lasts, look at /readyz and at the log of the node.'
-  if (status === 401 || status === 403)
-    return 'Log in as somebody who has the right that the message names, or have it granted.'
-  if (status === 404) return 'Look at the name: list what is there.'
-  if (status === 409) return 'The state does not allow it now: describe the thing, it shows what is allowed.'
-  if (status >= 500) return 'Look at the log of the node at that time.'
-  return 'Correct what the message names, and ask again.'
+  if (retriable) return 'Retry the request. If the error persists, check /readyz and the node log.'
+  if (status === 401 || status === 403) return 'Authenticate as a user with the required permission, or grant it.'
+  if (status === 404) return 'Check the name against the list of existing resources.'
+  if (status === 409) return 'The current state does not allow the request. Describe the resource to see its state.'
+  if (status >= 500) return 'Check the node log.'
+  return 'Correct the request as the message describes, and retry.'
 }
 
 const rowsOf = (row: Row) => `${row.status}/${row.restCode}`
@@ -27,15 +25,15 @@ export function troubleshootingPage(): Page {
   )
   return {
     name: 'troubleshooting.md',
-    title: 'What to do about an error',
+    title: 'Troubleshooting errors',
     sources: errorTables.map(({ source }) => source),
     body: [
-      'By HTTP status and `error_code` of REST; the command line shows the message and, in `-o json`, the code. What stands in braces is filled in. Errors of links are in [the manual](../links-and-mirrors.md#link-states-and-errors), those of FAILED mirrors in [its table of failures](../links-and-mirrors.md#failed-mirrors), alerts in [alerts.md](../alerts.md), and each name with its Kafka error in [errors.md](errors.md).',
+      'Errors are listed by HTTP status and `error_code`. The CLI prints the message, and with `-o json` also the code. Braces mark placeholders. See also [link errors](../links-and-mirrors.md#link-states-and-errors), [failed mirrors](../links-and-mirrors.md#failed-mirrors), [alerts](../alerts.md) and the [Kafka error codes](errors.md).',
       ...byCode.flatMap(([title, rows]) => [
         `## ${title}`,
         [...new Set(rows.map(([, row]) => adviceOf(row)))].join(' '),
         table(
-          ['what it says', 'more to do', 'name'],
+          ['message', 'remedy', 'name'],
           rows.map(([name, row]) => [
             plain(sampleText(name, row.message)),
             row.hint === undefined ? '' : plain(sampleText(name, row.hint)),

@@ -32,7 +32,7 @@ export interface JoinedSet {
 /** Starts everything, and creates the link. What was started is ended again if something cannot start. */
 export async function setUp(stage: DemoStage): Promise<JoinedSet> {
   const { io, clock } = stage
-  io.err(`Apache Kafka ${VERSION} is fetched by Maven the first time, and started: this takes a while.\n`)
+  io.err(`Starting Apache Kafka ${VERSION}. The first run takes longer, because Maven downloads it.\n`)
   await kafkaJars(VERSION)
   const opened = new Opened()
   try {

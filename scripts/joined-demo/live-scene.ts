@@ -41,7 +41,7 @@ ${cluster.brokers.map(({ id, pid, address }) => `            process ${pid}  bro
     source: { name: 'the source', pid: source.node(1).pid ?? 0 },
   }
   const lines = [
-    '# who leads, who is in sync',
+    '# show leaders and in-sync replicas',
     `kcat -b ${places.kafka} -L -t ${mirror.topic}`,
     ...readyCommands(places),
   ]
@@ -51,9 +51,9 @@ ${cluster.brokers.map(({ id, pid, address }) => `            process ${pid}  bro
 async function play(stage: DemoStage, set: JoinedSet): Promise<void> {
   const { clock, random, signal } = stage
   const producer = new OrderProducer(set.client, { clock, random })
-  let replicas = 'Asking the brokers of the cluster.'
+  let replicas = 'Querying the brokers.'
   const isAlive = () => set.source.node(1).pid !== undefined
-  const note = () => (isAlive() ? 'The producer writes to the source' : 'The source is lost: fail over')
+  const note = () => (isAlive() ? 'The producer writes to the source' : 'The source is down: fail over')
   const watch = new MirrorWatch(stage, {
     ...set.mirror,
     footer: () => [

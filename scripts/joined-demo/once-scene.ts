@@ -23,20 +23,20 @@ export async function playJoinedOnce(stage: DemoStage, records: number): Promise
   const startedMs = clock.monotonicMs()
   const set = await setUp(stage)
   try {
-    say(`a Lockstep node has joined a cluster of Apache Kafka ${VERSION}, data in ${stage.folder}`)
+    say(`a Lockstep node has joined an Apache Kafka ${VERSION} cluster, data in ${stage.folder}`)
     const play = async () => {
       const { endOffsets, mirroringMs } = await mirrorOrders(stage, set, records)
-      say(`${countText(records)} records written to an Apache Kafka and mirrored to the cluster; killing the source`)
+      say(`${countText(records)} records written to the source and mirrored to the cluster; killing the source`)
       await set.source.node(1).kill()
       await failOver(stage, set.mirror)
-      say('the source is dead, the mirror has failed over to the brokers; comparing')
+      say('the source is down, the mirror has failed over to the brokers; comparing')
       const { batches, bytes } = await compare(set, { endOffsets, records })
       for (const [partition, expectedOffset] of endOffsets.entries())
         await eventually(() => appendToLeader(stage, set, { partition, expectedOffset }), PATIENCE)
       return (
-        `${countText(records)} records, ${countText(batches)} batches, ${countText(bytes)} bytes ` +
-        `mirrored at ${megabytesText((bytes * 1000) / mirroringMs)} MB/s, ` +
-        `${secondsText(clock.monotonicMs() - startedMs)} s in all: source and both Kafka brokers are equal`
+        `${countText(records)} records, ${countText(batches)} batches, ${countText(bytes)} bytes mirrored at ` +
+        `${megabytesText((bytes * 1000) / mirroringMs)} MB/s, ${secondsText(clock.monotonicMs() - startedMs)} s ` +
+        'in total: source and both Kafka brokers are equal'
       )
     }
     return await Promise.race([play(), unexpectedEnd(set.node), interrupted(stage.signal)])

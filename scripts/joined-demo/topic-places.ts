@@ -30,7 +30,7 @@ export async function createTopic(
     if (errorCode !== ErrorCode.NONE) throw new Error(`the topic ${name} cannot be created: ${errorName(errorCode)}`)
     await eventually(async () => {
       const ends = await endsAt(broker, { topic: name, partitions })
-      if (ends.includes(undefined)) throw new Error(`the partitions of ${name} are not led`)
+      if (ends.includes(undefined)) throw new Error(`the partitions of ${name} have no leader`)
     })
   })
 }

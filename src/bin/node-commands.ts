@@ -46,7 +46,11 @@ export const RUN_NODES: readonly CommandRow[] = [
     path: 'server',
     text: 'run a node',
     options: [
-      { flags: '--config <file>', text: "properties file with Kafka's names", completes: 'files' },
+      {
+        flags: '--config <file>',
+        text: "properties file in the format of Kafka's server.properties",
+        completes: 'files',
+      },
       { flags: '--set <name=value>', text: 'override one property; repeatable', repeatable: true },
       {
         flags: '--check',
@@ -59,8 +63,8 @@ export const RUN_NODES: readonly CommandRow[] = [
     path: 'demo',
     text: 'run a source and a destination cluster on this machine',
     options: [
-      { flags: '--once', text: 'mirror 200 000 records, kill the source, fail over, compare, and end' },
-      { flags: '--source <host:port>', text: 'mirror from a Kafka of yours instead' },
+      { flags: '--once', text: 'mirror 200,000 records, kill the source, fail over, compare and exit' },
+      { flags: '--source <host:port>', text: 'mirror from your own Kafka cluster instead' },
       { flags: '--topic <name>', text: 'the topic to mirror from it' },
     ],
     load: async () => (_context, _args, options: DemoOptions) => runDemo(options),

@@ -149,6 +149,6 @@ test('an unexpected failure is UNKNOWN_SERVER_ERROR in the right place, and is l
     receivedMs: 0,
     progress: unwatchedProgress,
   }
-  await rejects(node.broker.handle(unknown, testClient()), /not served/)
+  await rejects(node.broker.handle(unknown, testClient()), /is not supported/)
   await node.close()
 })

@@ -89,7 +89,7 @@ export class Broker {
   /** Answers one request. Rejects only where closing the connection is the right answer. */
   readonly handle: RequestHandler = async (request, client) => {
     const handler = this.#handlers.get(request.apiKey)
-    if (!handler) throw new CloseConnection(`api key ${request.apiKey} is not served`)
+    if (!handler) throw new CloseConnection(`API key ${request.apiKey} is not supported`)
     return await handler.answer(this.#context, request, client)
   }
 }

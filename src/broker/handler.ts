@@ -170,8 +170,8 @@ function decoded<Q, QI, R, RI>(api: Api<Q, QI, R, RI>, { apiVersion, body, clien
     return api.request.decodeLenient(body, apiVersion)
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
-    const client = clientId === null ? 'a client without id' : `client ${clientId}`
-    throw new CloseConnection(`${api.name} version ${apiVersion} of ${client} cannot be read: ${error.message}`)
+    const client = clientId === null ? 'a client without a client id' : `client ${clientId}`
+    throw new CloseConnection(`cannot decode ${api.name} version ${apiVersion} from ${client}: ${error.message}`)
   }
 }
 

@@ -49,13 +49,16 @@ export function alterLoggers(
 
 function levelAfter(loggers: LoggerLevels, { key, operation, value }: ConfigAlteration['changes'][number]) {
   if (operation === 'append' || operation === 'subtract')
-    throw new RequestFailure(ErrorCode.INVALID_REQUEST, `${operation.toUpperCase()} is not possible for loggers`)
+    throw new RequestFailure(ErrorCode.INVALID_REQUEST, `${operation.toUpperCase()} is not supported for loggers`)
   if (!loggers.names.includes(key)) throw new RequestFailure(ErrorCode.INVALID_CONFIG, `Logger ${key} does not exist!`)
   if (operation === 'set') {
     const level = levels[value ?? '']
     if (level !== undefined) return level
     const valid = Object.keys(levels).sort().join(', ')
-    throw new RequestFailure(ErrorCode.INVALID_CONFIG, `${key} cannot have the level ${value}; valid are ${valid}`)
+    throw new RequestFailure(
+      ErrorCode.INVALID_CONFIG,
+      `${key} cannot have the level ${value}; valid levels are ${valid}`,
+    )
   }
   if (key === ROOT_LOGGER)
     throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'Removing the log level of the root logger is not allowed')

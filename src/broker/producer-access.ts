@@ -14,5 +14,5 @@ export function requireProducerAccess(
   if (allowedOnCluster(broker, origin, 'IDEMPOTENT_WRITE')) return
   // Who may write to any topic may do so idempotently (KIP-679).
   if (allowedOnSome(broker, origin, { operation: 'WRITE', resource: 'TOPIC' })) return
-  throw new RequestFailure(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, 'no topic may be written')
+  throw new RequestFailure(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, 'not authorized to write to any topic')
 }

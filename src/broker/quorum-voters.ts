@@ -8,7 +8,7 @@ export function fixedVoters(broker: BrokerContext, origin: RequestOrigin, cluste
   requireAllowedOnCluster(broker, origin, 'ALTER')
   const { clusterId: own } = origin.image
   if (clusterId !== null && clusterId !== own) {
-    const errorMessage = `the request is for cluster ${clusterId}, and this is ${own}`
+    const errorMessage = `the request is for cluster ${clusterId}, but this cluster is ${own}`
     return { throttleTimeMs: 0, errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, errorMessage }
   }
   const errorMessage = 'the voters of a standalone node cannot change: kraft.version is 0'

@@ -44,7 +44,7 @@ export function readConfigOptions(options: ConfigOptions): { configs: Map<string
   for (const text of options.config ?? []) {
     if (text.includes('=')) for (const [name, value] of pairsOf(text)) set(name, value)
     else if (existsSync(text)) readProperties(text)
-    else throw new UsageError(`--config: "${text}" is neither name=value nor a file that exists`)
+    else throw new UsageError(`--config: "${text}" is neither name=value nor an existing file`)
   }
   for (const [option, name] of FILTER_FILES) {
     const path = options[option]
@@ -87,7 +87,7 @@ function textOf(path: string): string {
 /** Valid JSON is sent on one line. Anything else is sent as it is, so that the node can report the position. */
 function filtersIn(path: string): string {
   const text = textOf(path)
-  if (text.trim() === '') throw new UsageError(`${path} is empty; it must hold the filters as JSON`)
+  if (text.trim() === '') throw new UsageError(`${path} is empty; it must contain the filters as JSON`)
   try {
     return JSON.stringify(JSON.parse(text))
   } catch {
@@ -109,7 +109,7 @@ export interface UpdateOptions extends ConfigOptions {
 export function configChanges(options: UpdateOptions): { changes: ConfigUpdates; origins: PropertyOrigins } {
   const { configs, origins } = readConfigOptions(options)
   const reset = (options.reset ?? []).map(name => ALIASES.get(name) ?? name)
-  if (configs.size + reset.length === 0) throw new UsageError('give --config, --config-file or --reset')
+  if (configs.size + reset.length === 0) throw new UsageError('specify --config, --config-file or --reset')
   const both = reset.find(name => configs.has(name))
   if (both !== undefined) throw new Error(`"${both}" cannot be both set and reset`)
   return { changes: Object.fromEntries([...configs, ...reset.map(name => [name, null])]), origins }

@@ -28,7 +28,7 @@ export async function resolveEndpoint(flags: EndpointFlags, env: NodeJS.ProcessE
   try {
     url = new URL(text)
   } catch {
-    throw new UsageError(`"${text}" is not a URL; give for example ${DEFAULT_URL}`)
+    throw new UsageError(`"${text}" is not a URL such as ${DEFAULT_URL}`)
   }
   if (url.protocol !== 'http:' && url.protocol !== 'https:')
     throw new UsageError(`"${text}" must begin with http:// or https://`)

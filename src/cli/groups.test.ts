@@ -54,5 +54,5 @@ test('link task list and run', async () => {
 test('acl list shows what a link created, and who could not log in', async () => {
   const { out, err } = await lockstep(engineWithLink(), ['acl', 'list', '--link', 'west'])
   match(out, /User:app +ALLOW +READ +TOPIC +orders +LITERAL/)
-  match(err, /Without SCRAM credentials here.*: User:app/)
+  match(err, /no SCRAM credentials on this cluster: User:app/)
 })

@@ -6,7 +6,7 @@ export function wholeNumber(option: string, text: string | undefined, least = 0)
   if (text === undefined) return undefined
   const value = Number(text)
   if (text.trim() === '' || !Number.isSafeInteger(value) || value < least)
-    throw new UsageError(`${option} must be a whole number from ${least} on, not "${text}"`)
+    throw new UsageError(`${option} must be an integer of at least ${least}, not "${text}"`)
   return value
 }
 
@@ -18,6 +18,6 @@ export function lengthOfTime(option: string, text: string): number {
   const ms = Number(amount || Number.NaN) * (UNIT_MS[unit] ?? Number.NaN)
   // A timer cannot be set for longer.
   if (!(ms > 0 && ms < 2 ** 31))
-    throw new UsageError(`${option} must be a length of time like 500ms, 30s or 5m, not "${text}"`)
+    throw new UsageError(`${option} must be a duration such as 500ms, 30s or 5m, not "${text}"`)
   return ms
 }

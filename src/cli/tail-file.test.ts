@@ -37,7 +37,7 @@ test('a file that is cut short or damaged is refused, wherever that is', async (
     await rejects(opened(whole.subarray(0, cut)), /tail\.log: |middle of a batch/)
   const wrong = Buffer.from(whole)
   wrong.writeInt32BE(2_000_000_000, 8)
-  await rejects(opened(wrong), /says it has/)
+  await rejects(opened(wrong), /has an invalid size/)
   const flipped = Buffer.from(whole)
   flipped[70] = (flipped[70] ?? 0) ^ 1
   const file = await opened(flipped)

@@ -184,10 +184,10 @@ export class ReplayLoop {
   #noteUnknown(type: number, version: number): void {
     if (this.#refusesNewer && knownTypes.has(type))
       throw new MetadataReplayError(
-        `the metadata log holds records of type ${type} in version ${version}, which this node does not know`,
+        `the metadata log contains records of type ${type} with unsupported version ${version}`,
       )
     if (this.#unknownTypes.has(type)) return
     this.#unknownTypes.add(type)
-    this.#logger.warn('the metadata log holds records of a newer Kafka; they are skipped', { type, version })
+    this.#logger.warn('skipping metadata records of a newer Kafka version', { type, version })
   }
 }

@@ -61,7 +61,7 @@ export interface SnapshotContents {
 /** Why bytes are no whole snapshot. */
 export class SnapshotDamaged extends Error {
   constructor(reason: string) {
-    super(`not a whole metadata snapshot: ${reason}`)
+    super(`incomplete metadata snapshot: ${reason}`)
     this.name = 'SnapshotDamaged'
   }
 }

@@ -54,7 +54,7 @@ function takeEntry(tokens: Token[]): JaasEntry {
   if (/\s/.test(module)) throw new JaasError('is enclosed in quotes; remove the outer quotes')
   const flag = tokens.pop()?.text
   if (flag === undefined || !FLAGS.has(flag.toUpperCase()))
-    throw new JaasError('needs one of required, requisite, sufficient, optional behind the class name')
+    throw new JaasError('needs one of required, requisite, sufficient, optional after the class name')
   const options = new Map<string, string>()
   for (let token = tokens.pop(); token?.sign !== ';'; token = tokens.pop()) {
     if (token === undefined) throw new JaasError('does not end with a semicolon')

@@ -3,7 +3,7 @@
 /** Converts an int64 of the wire. Negative sentinels (-1, -2, ...) pass. Throws RangeError beyond 2^53. */
 export function offsetFromWire(value: bigint): number {
   const n = Number(value)
-  if (!Number.isSafeInteger(n)) throw new RangeError(`offset ${value} is beyond 2^53, which Lockstep does not handle`)
+  if (!Number.isSafeInteger(n)) throw new RangeError(`offset ${value} exceeds the supported maximum of 2^53`)
   return n
 }
 

@@ -14,8 +14,8 @@ test('a hash is that of its password only, and another one each time', async () 
 
 test('text that is no hash, or one that would cost too much, is told and matches nothing', async () => {
   match(passwordHashProblem('scrypt:1:2') ?? '', /not of the form/)
-  match(passwordHashProblem('scrypt:262144:8:1:AAAA:AAAA') ?? '', /costs/)
-  match(passwordHashProblem('scrypt:1000:8:1:AAAA:AAAA') ?? '', /costs/)
+  match(passwordHashProblem('scrypt:262144:8:1:AAAA:AAAA') ?? '', /unsupported scrypt parameters/)
+  match(passwordHashProblem('scrypt:1000:8:1:AAAA:AAAA') ?? '', /unsupported scrypt parameters/)
   strictEqual(await passwordMatches('scrypt:262144:8:1:AAAA:AAAA', ''), false)
 })
 

@@ -36,7 +36,7 @@ export function passwordHashProblem(text: string): string | undefined {
   const memory = 128 * Number(cost) * Number(blockSize)
   const isPower = Number(cost) > 1 && (Number(cost) & (Number(cost) - 1)) === 0
   if (!isPower || Number(cost) > COST_MAX || memory > MEMORY_BYTES_MAX || Number(parallel) < 1)
-    return `asks for costs that are not accepted (cost up to ${COST_MAX}, a power of two)`
+    return `has unsupported scrypt parameters (the cost must be a power of two up to ${COST_MAX})`
   // One that was cut off fits many passwords, and an empty one all of them.
   if (Buffer.from(hash, 'base64').length < HASH_BYTES_MIN) return `has a hash of less than ${HASH_BYTES_MIN} bytes`
   return undefined

@@ -25,7 +25,10 @@ export async function commitAsNobody(
   }
   if (IN_USE.has(refused)) return { kind: 'in-use' }
   if (OTHER_TYPE.has(refused))
-    return { kind: 'other-type', message: `group '${groupId}' is of another type here (${errorName(refused)})` }
+    return {
+      kind: 'other-type',
+      message: `group '${groupId}' has a different type on this cluster (${errorName(refused)})`,
+    }
   const topic = offsets[codes.indexOf(refused)]?.topic
   return { kind: 'failed', message: refusalText(refused, { groupId, topic }) }
 }

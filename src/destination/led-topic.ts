@@ -47,7 +47,7 @@ export class LedTopic {
     const partition = this.#leading()
     // What an append left behind whose outcome was not known then comes first; these records were decided without it.
     if (await this.#replay(partition))
-      throw new NotLinkCoordinator(`${partition.name} had records that were not replayed yet: decide again`)
+      throw new NotLinkCoordinator(`${partition.name} had records that were not replayed yet; try again`)
     await this.#appendBatch(partition, records)
     await this.#replay(partition)
   }

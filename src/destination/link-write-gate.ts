@@ -54,12 +54,12 @@ function refusalOfOwn(topic: string, write: ClientWrite): WriteRefusal | undefin
     const losing = write.alterConfigs.filter(key => losingConfigs.has(key))
     return losing.length === 0
       ? undefined
-      : policyViolation(`Topic '${topic}' keeps its records: ${losing.join(', ')} cannot be changed.`)
+      : policyViolation(`Topic '${topic}' must retain its records, so ${losing.join(', ')} cannot be changed.`)
   }
   return policyViolation(
     write === 'delete-topic'
       ? `Topic '${topic}' holds the links and mirrors of this cluster and cannot be deleted.`
-      : `Topic '${topic}' is written by Lockstep alone.`,
+      : `Only Lockstep can write to topic '${topic}'.`,
   )
 }
 
@@ -76,7 +76,7 @@ function refusalOfMirror(
   const parked = write.alterConfigs.filter(key => parkedConfigs.has(key))
   if (parked.length === 0) return undefined
   return policyViolation(
-    `${status.message} Until then its configs ${parked.join(', ')} keep clients of other brokers from it, and would be restored.`,
+    `${status.message} Its configs ${parked.join(', ')} are overridden while mirroring and cannot be changed.`,
   )
 }
 

@@ -151,7 +151,7 @@ test('a state topic with a damaged batch is not replayed further', async () => {
   const seen: string[][] = []
   await rejects(
     second.stateTopic().open(records => seen.push(texts(records))),
-    /__lockstep_state-0 is damaged at offset 1/,
+    /__lockstep_state-0 is corrupt at offset 1/,
   )
   deepEqual(seen, [['a=1']])
   await second.node.close()

@@ -51,7 +51,9 @@ export class ReplayedTopic {
       this.#waiting.delete(waiting)
     }
     if (this.#offset < offset)
-      throw new Error(`${this.name} was read up to offset ${this.#offset} here, and ${offset} is asked for`)
+      throw new Error(
+        `this node has read ${this.name} up to offset ${this.#offset}, but the request needs offset ${offset}`,
+      )
   }
 
   #release(): void {
@@ -64,7 +66,7 @@ export class ReplayedTopic {
       verifyBatch(bytes, header)
       return recordsOf(bytes, header).flatMap(({ key, value }) => (key === null ? [] : [{ key, value }]))
     } catch (cause) {
-      throw new Error(`${this.name}-0 is damaged at offset ${header.baseOffset}: ${messageOf(cause)}`, { cause })
+      throw new Error(`${this.name}-0 is corrupt at offset ${header.baseOffset}: ${messageOf(cause)}`, { cause })
     }
   }
 }

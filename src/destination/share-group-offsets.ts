@@ -50,6 +50,6 @@ async function setStarts(
   if (refused === undefined) return { kind: 'committed' }
   if (refused === ErrorCode.NON_EMPTY_GROUP) return { kind: 'in-use' }
   if (refused === ErrorCode.GROUP_ID_NOT_FOUND)
-    return { kind: 'other-type', message: `group '${groupId}' is of another type here` }
+    return { kind: 'other-type', message: `group '${groupId}' has a different type on this cluster` }
   return { kind: 'failed', message: errorName(refused) }
 }

@@ -72,7 +72,8 @@ test('where both have mirrors both say what to do', async () => {
   await mirror(world.west, world.east, 'payments')
   await world.pass(40_000)
   notEqual(idOf(world.east), idOf(world.west))
-  for (const side of [world.east, world.west]) match(peerCheck(side)[0]?.message ?? '', /delete one of both/)
+  for (const side of [world.east, world.west])
+    match(peerCheck(side)[0]?.message ?? '', /delete and recreate one of them/)
   await world.stop()
 })
 

@@ -164,7 +164,7 @@ test('after the policy was changed a truncated mirror is resumed and cut', async
   first.append(batchAt(10, 3, { epoch: 1 }))
   await world.mirrorAll()
   equal(view().error, 'UNEXPECTED_TRUNCATION')
-  match((await ask('resume')).errorMessage ?? '', /common are the offsets below 10/)
+  match((await ask('resume')).errorMessage ?? '', /the logs diverge at offset 10/)
   await alter(world, 'mirror.unclean.truncation.policy', 'truncate')
   equal((await ask('resume')).errorCode, null)
   await world.mirrorAll()

@@ -159,7 +159,7 @@ test('a node does not say that it stopped what it is to fetch, nor ends a mirror
   const nodes = await mirroring()
   const service = nodes.engines[2].peerService
   const mirror = mirrorOf(nodes)
-  await rejects(service.stopFetching(mirror, 0), /is to be fetched/)
+  await rejects(service.stopFetching(mirror, 0), /is still being mirrored/)
   match(service.endingProblem(mirror.topicId) ?? '', /not heard/)
   nodes.behind.add(2)
   const late = service.stopFetching(mirror, Number.MAX_SAFE_INTEGER)

@@ -145,7 +145,7 @@ test('rights that are missing are warnings with what to grant, and creation pass
   }
   const { found, state, results } = await preflight(configs)
   equal(state('DESCRIBE_TOPICS'), 'WARNING')
-  match(found('DESCRIBE_TOPICS')?.hint ?? '', /Grant DESCRIBE and READ/)
+  match(found('DESCRIBE_TOPICS')?.hint ?? '', /Grant the link's principal DESCRIBE and READ/)
   match(found('STATUS_TOPIC')?.message ?? '', /may not describe topic __lockstep_status/)
   match(found('GROUPS')?.message ?? '', /lacks ListGroups/)
   match(found('ACLS')?.message ?? '', /lacks DescribeAcls/)
@@ -164,7 +164,7 @@ test('the syncs that a link asks for are tried', async () => {
   const acls = { 'acl.sync.enable': 'true', 'acl.filters': '' }
   const { state, found } = await preflight({ ...acls, 'consumer.offset.sync.enable': 'true' })
   equal(state('GROUPS'), 'PASSED')
-  equal(found('ACLS')?.message, 'The link sees 0 ACL(s).')
+  equal(found('ACLS')?.message, 'The link found 0 ACL(s).')
   world.source.acls = { kind: 'security-disabled' }
   equal((await preflight(acls)).state('ACLS'), 'WARNING')
   await world.engine.stop()

@@ -94,7 +94,7 @@ test('batches that the source cut anew do not fit behind data that is only delet
   await world.mirrorAll(2)
   const view = world.engine.describeMirror('west', 'orders')
   deepEqual([view.status, view.error], ['FAILED', 'UNALIGNED_BATCH'])
-  match(view.reason ?? '', /offsets 8 to 11 where 10 was wanted/)
+  match(view.reason ?? '', /offsets 8 to 11 when offset 10 was expected/)
   equal(partition(world, 0).logEndOffset, 10)
   await world.engine.stop()
 })

@@ -79,7 +79,7 @@ test('a sink that never ends holds up the restart of nobody else, and is not res
   equal(stalls(), 2)
   match(
     view().reason ?? '',
-    /no progress at offset 10 while the source ends at 20; no fetch was answered; a restart waits/,
+    /no progress at offset 10 while the source ends at 20; no fetch response was received; the restart is blocked/,
   )
   deepEqual(world.source.fetched, ['orders-1'])
   stuck.resolve()
@@ -96,7 +96,7 @@ test('a source that ends in a hole is asked anew less and less often, and the re
   const count = stalls() ?? 0
   ok(count >= 6 && count <= 12, `${count} restarts in 6 hours`)
   equal(events().filter(event => event === 'stalled').length, 1)
-  match(view().reason ?? '', /at offset 10 while the source ends at 15; it answers fetches without data; restarted/)
+  match(view().reason ?? '', /at offset 10 while the source ends at 15; fetch responses contain no data; restarted/)
   first.append(batchAt(15, 5))
   await pass(2)
   equal(view().reason, null)

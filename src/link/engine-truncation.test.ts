@@ -195,7 +195,10 @@ test('everything may be cut, and a source that ends below the log start fails th
   await world.mirrorAll()
   deepEqual([log.logStartOffset, log.logEndOffset], [10, 15])
   equal(view().error, 'UNEXPECTED_TRUNCATION')
-  match(view().reason ?? '', /nothing was cut, since the source ends at offset 4, below the mirror's log start 10/)
+  match(
+    view().reason ?? '',
+    /nothing was truncated, because the source ends at offset 4, below the mirror's log start 10/,
+  )
   await world.engine.stop()
 })
 

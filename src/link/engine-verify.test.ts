@@ -149,7 +149,7 @@ test('another topic of the name, and a mirror that is gone, are not compared', a
   await world.settle()
   const view = await verify(world, asked(['orders', 'payments']))
   equal(view.outcome, 'INCOMPLETE')
-  match(view.topics[0]?.errorMessage ?? '', /it is another one/)
+  match(view.topics[0]?.errorMessage ?? '', /it was deleted and recreated/)
   match(view.topics[1]?.errorMessage ?? '', /payments/)
   await world.engine.stop()
 })

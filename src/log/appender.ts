@@ -117,7 +117,10 @@ function countBatches(
   for (let at = 0; at < batches.length; at += cursor.sizeBytes) {
     const state = cursor.moveTo(batches, at)
     if (state !== 'whole')
-      throw new LogError('corrupt', `${contents.name}: the bytes to append are no whole batch at ${at}: ${state}`)
+      throw new LogError(
+        'corrupt',
+        `${contents.name}: the data to append has no complete batch at byte ${at}: ${state}`,
+      )
     check?.()
     count++
   }

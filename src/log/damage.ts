@@ -34,8 +34,9 @@ export async function requireTornTail(tail: InvalidTail): Promise<void> {
   if (!wasDurable && !more && !(await holdsIntactBatch(segment, position, nextOffset))) return
   throw new LogError(
     'corrupt',
-    `${segment.file.path} is damaged at byte ${position} (offset ${nextOffset}), before data that was durable. Nothing was cut: ` +
-      'restore the directory from a copy, or give up what follows by cutting the file there and removing later segments',
+    `${segment.file.path} is damaged at byte ${position} (offset ${nextOffset}), before flushed data. Nothing ` +
+      'was truncated. Restore the directory from a backup, or discard the later records by truncating the file ' +
+      'there and removing later segments',
   )
 }
 

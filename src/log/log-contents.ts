@@ -114,7 +114,7 @@ export class LogContents {
     try {
       await before.syncAll()
     } catch (error) {
-      throw new LogError('storage', `${this.name} cannot be made durable`, { cause: error, failed: true })
+      throw new LogError('storage', `${this.name} cannot be flushed`, { cause: error, failed: true })
     }
     this.snapshots.take(baseOffset, this.producers.encode())
     await this.snapshots.save(baseOffset)

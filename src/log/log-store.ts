@@ -283,7 +283,7 @@ export class LogStore {
       this.#planned.delete(delayMs)
       if (this.#closed) return
       this.saveCheckpoints().catch(error => {
-        this.#options.logger.warn('checkpoints not saved', { directory: this.directory, error: String(error) })
+        this.#options.logger.warn('could not save checkpoints', { directory: this.directory, error: String(error) })
         this.#planSave()
       })
     })

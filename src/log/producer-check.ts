@@ -51,12 +51,12 @@ export function checkProducer(
   }
   if (isControl(header)) {
     if ((by.transactionVersion ?? 0) >= 2 && reusesEpoch(header, entry))
-      return refused(header, 'INVALID_PRODUCER_EPOCH', 'a marker of its present epoch cannot end its transaction')
+      return refused(header, 'INVALID_PRODUCER_EPOCH', 'a marker with its current epoch cannot end its transaction')
     if (by.coordinatorEpoch !== undefined && by.coordinatorEpoch < entry.coordinatorEpoch) {
       return refused(
         header,
         'TRANSACTION_COORDINATOR_FENCED',
-        `coordinator epoch ${entry.coordinatorEpoch} has written`,
+        `the current coordinator epoch is ${entry.coordinatorEpoch}`,
       )
     }
     return OK

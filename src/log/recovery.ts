@@ -199,7 +199,7 @@ async function cutTail(contents: LogContents, tail: InvalidTail, damage: DamageP
   if (damage === 'refuse') await requireTornTail(tail)
   const { segment, position, nextOffset } = tail
   const bytes = segment.sizeBytes - position + tail.later.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-  contents.environment.logger.warn('cut an invalid tail', { log: contents.name, offset: nextOffset, bytes })
+  contents.environment.logger.warn('truncated an invalid log tail', { log: contents.name, offset: nextOffset, bytes })
   await removeSegmentsAbove(contents, segment.baseOffset)
   if (position < segment.sizeBytes) await segment.cutAt(position)
 }

@@ -18,5 +18,5 @@ export async function readSteadily<T>(contents: LogContents, read: () => Promise
       if (cuts === contents.cuts) throw error
     }
   }
-  throw new LogError('storage', `${contents.name} is being cut all the time`)
+  throw new LogError('storage', `${contents.name} was truncated repeatedly during the read`)
 }

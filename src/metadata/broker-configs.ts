@@ -23,14 +23,14 @@ export interface BrokerConfig {
 const topicDocs = new Map<string, string>()
 for (const topic of topicConfigs.values())
   for (const synonym of topicConfigsWithoutEffect.has(topic.name) ? [] : topic.synonyms)
-    topicDocs.set(synonym.name, `Server-wide value of ${topic.name}. ${topic.row.doc}`)
+    topicDocs.set(synonym.name, `Broker default for ${topic.name}. ${topic.row.doc}`)
 
 function brokerConfigOf(name: string, property: KafkaProperty): BrokerConfig {
   const doc = appliedProperties[name] ?? topicDocs.get(name)
   return {
     name,
     property,
-    row: propertyRow(property, doc ?? 'A property of Kafka that this node accepts; it has no effect here.'),
+    row: propertyRow(property, doc ?? 'Accepted for compatibility with Kafka, but ignored.'),
     applied: doc !== undefined,
   }
 }

@@ -33,7 +33,8 @@ export function brokerOverridesProblem(altered: AlteredProperties): string | und
 }
 
 function valueProblem(altered: AlteredProperties, name: string, value: string): string | undefined {
-  if (fixedHere.includes(name) && value !== '') return `${name} can only be changed in the file, with a restart`
+  if (fixedHere.includes(name) && value !== '')
+    return `${name} cannot be updated dynamically; change the properties file and restart`
   if (threadCounts.includes(name)) return threadsProblem(altered, name, Number(value))
   if (LISTENER_LIMIT.test(name) || name === 'max.connection.creation.rate')
     return Number(value) < 1 ? `${name} must be at least 1, not ${value}` : undefined
@@ -69,7 +70,7 @@ function addressLimitsProblem(altered: AlteredProperties): string | undefined {
   if (malformed !== undefined)
     return `max.connections.per.ip.overrides must hold pairs of an address and a number, not "${malformed}"`
   return Number(after(altered, 'max.connections.per.ip')) === 0 && overrides.length === 0
-    ? 'max.connections.per.ip can only be 0 if max.connections.per.ip.overrides lets somebody in'
+    ? 'max.connections.per.ip can only be 0 if max.connections.per.ip.overrides allows an address'
     : undefined
 }
 

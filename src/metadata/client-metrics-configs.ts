@@ -16,8 +16,8 @@ const row = (name: string, property: KafkaProperty, doc: string): [string, Clien
 /** All rows by name. */
 export const clientMetricsConfigs: ReadonlyMap<string, ClientMetricsConfig> = new Map([
   row('interval.ms', { type: 'int', default: '300000' }, 'How often clients send their metrics.'),
-  row('match', { type: 'list', default: '' }, 'Which clients: pairs of an attribute and a pattern.'),
-  row('metrics', { type: 'list', default: '' }, 'Prefixes of the names of metrics.'),
+  row('match', { type: 'list', default: '' }, 'Clients to match, as pairs of an attribute and a pattern.'),
+  row('metrics', { type: 'list', default: '' }, 'Metric name prefixes.'),
 ])
 
 const attributes: ReadonlySet<string> = new Set([

@@ -31,7 +31,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 0,
     server: true,
     bounds: 'most',
-    doc: 'Shortest time between two assignments of a consumer group.',
+    doc: 'Minimum interval between assignments of a consumer group.',
   },
   'consumer.heartbeat.interval.ms': {
     type: 'int',
@@ -39,7 +39,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1,
     server: true,
     bounds: 'both',
-    doc: 'How often members of a consumer group send heartbeats.',
+    doc: 'Heartbeat interval of consumer group members.',
   },
   'consumer.session.timeout.ms': {
     type: 'int',
@@ -47,7 +47,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1,
     server: true,
     bounds: 'both',
-    doc: 'Silence after which a member of a consumer group is taken for gone.',
+    doc: 'Session timeout of consumer group members.',
   },
   'share.assignment.interval.ms': {
     type: 'int',
@@ -55,12 +55,12 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 0,
     server: true,
     bounds: 'most',
-    doc: 'Shortest time between two assignments of a share group.',
+    doc: 'Minimum interval between assignments of a share group.',
   },
   'share.auto.offset.reset': {
     type: 'string',
     default: 'latest',
-    doc: 'Where a share group begins: earliest, latest or by_duration:<ISO 8601 duration>.',
+    doc: 'Initial offset of a share group: earliest, latest or by_duration:<ISO 8601 duration>.',
   },
   'share.delivery.count.limit': {
     type: 'int',
@@ -68,7 +68,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 2,
     server: true,
     bounds: 'both',
-    doc: 'How often a record is given to members of a share group at most.',
+    doc: 'Maximum delivery attempts for a record in a share group.',
   },
   'share.heartbeat.interval.ms': {
     type: 'int',
@@ -76,13 +76,13 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1,
     server: true,
     bounds: 'both',
-    doc: 'How often members of a share group send heartbeats.',
+    doc: 'Heartbeat interval of share group members.',
   },
   'share.isolation.level': {
     type: 'string',
     default: 'read_uncommitted',
     values: ['read_committed', 'read_uncommitted'],
-    doc: 'Does a share group see records of transactions that are aborted or still open?',
+    doc: 'Whether a share group reads records of aborted and open transactions.',
   },
   'share.partition.max.record.locks': {
     type: 'int',
@@ -90,7 +90,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 100,
     server: true,
     bounds: 'both',
-    doc: 'Records of a partition that members of a share group may hold at a time.',
+    doc: 'Maximum record locks per share partition.',
   },
   'share.record.lock.duration.ms': {
     type: 'int',
@@ -98,12 +98,12 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1000,
     server: true,
     bounds: 'both',
-    doc: 'How long a member of a share group may hold a record.',
+    doc: 'Duration of a record lock in a share group.',
   },
   'share.renew.acknowledge.enable': {
     type: 'boolean',
     default: 'true',
-    doc: 'May members of a share group hold a record for longer by asking?',
+    doc: 'Allows share group members to renew record locks.',
   },
   'share.session.timeout.ms': {
     type: 'int',
@@ -111,7 +111,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1,
     server: true,
     bounds: 'both',
-    doc: 'Silence after which a member of a share group is taken for gone.',
+    doc: 'Session timeout of share group members.',
   },
   'streams.assignment.interval.ms': {
     type: 'int',
@@ -119,7 +119,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 0,
     server: true,
     bounds: 'most',
-    doc: 'Shortest time between two assignments of a streams group.',
+    doc: 'Minimum interval between assignments of a streams group.',
   },
   'streams.heartbeat.interval.ms': {
     type: 'int',
@@ -127,7 +127,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1,
     server: true,
     bounds: 'both',
-    doc: 'How often members of a streams group send heartbeats.',
+    doc: 'Heartbeat interval of streams group members.',
   },
   'streams.initial.rebalance.delay.ms': {
     type: 'int',
@@ -150,7 +150,7 @@ const specs: Readonly<Record<string, Spec>> = {
     min: 1,
     server: true,
     bounds: 'both',
-    doc: 'Silence after which a member of a streams group is taken for gone.',
+    doc: 'Session timeout of streams group members.',
   },
 }
 

@@ -22,12 +22,12 @@ export class MetadataTransactions {
         return []
       case MetadataRecordType.EndTransaction: {
         const records = this.#open
-        if (!records) throw new MetadataReplayError('a metadata transaction ends that never began')
+        if (!records) throw new MetadataReplayError('cannot end a metadata transaction that never began')
         this.#open = undefined
         return records
       }
       case MetadataRecordType.AbortTransaction:
-        if (!this.#open) throw new MetadataReplayError('a metadata transaction aborts that never began')
+        if (!this.#open) throw new MetadataReplayError('cannot abort a metadata transaction that never began')
         this.#open = undefined
         return []
       default:

@@ -25,7 +25,7 @@ export async function negotiateVersions(
     answer = await ask(channel, Math.min(theirs?.maxVersion ?? 0, FIRST_VERSION - 1), options)
   }
   if (answer.errorCode !== ErrorCode.NONE)
-    throw new ConnectionError('protocol', `${channel.peer} answers ApiVersions with ${errorName(answer.errorCode)}`)
+    throw new ConnectionError('protocol', `ApiVersions failed on ${channel.peer} with ${errorName(answer.errorCode)}`)
   return new Map(answer.apiKeys.map(api => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]))
 }
 
@@ -42,7 +42,7 @@ async function ask(
     const refused = answer.length >= 2 && answer.readInt16BE(0) === ErrorCode.UNSUPPORTED_VERSION
     return ApiVersionsResponse.decode(answer, refused ? 0 : version)
   } catch (error) {
-    const what = `the answer of ${channel.peer} to ApiVersions version ${version} cannot be decoded`
+    const what = `the response from ${channel.peer} to ApiVersions version ${version} cannot be decoded`
     throw new ConnectionError('protocol', `${what}: ${messageOf(error)}`, { cause: error })
   }
 }

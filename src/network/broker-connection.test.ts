@@ -87,7 +87,7 @@ test('an api that the broker lacks is refused without a request', async t => {
   const { FindCoordinatorApi } = await import('../protocol/messages/10-find-coordinator.ts')
   await assert.rejects(
     connection.send(FindCoordinatorApi, { key: 'g' }),
-    kind('unsupported-version', /no usable version of FindCoordinatorRequest: it has none/),
+    kind('unsupported-version', /no usable version of FindCoordinatorRequest: it does not support this API/),
   )
 })
 

@@ -157,7 +157,7 @@ export class BrokerConnection {
       const response = api.response.decode(answer, version)
       return { version, response, release: () => this.#channel.release(answer) }
     } catch (error) {
-      const what = `the answer of ${this.#channel.peer} to ${name} version ${version} cannot be decoded`
+      const what = `the response from ${this.#channel.peer} to ${name} version ${version} cannot be decoded`
       throw new ConnectionError('protocol', `${what}: ${messageOf(error)}`, { cause: error })
     }
   }
@@ -171,8 +171,8 @@ export class BrokerConnection {
     const { name, apiKey, versions: ours } = api.request
     const theirs = this.brokerApis.get(apiKey)
     const detail = theirs
-      ? `it serves ${theirs.min} to ${theirs.max}, we speak ${ours.min} to ${ours.max}`
-      : 'it has none'
+      ? `it supports ${theirs.min} to ${theirs.max}, and Lockstep supports ${ours.min} to ${ours.max}`
+      : 'it does not support this API'
     return new ConnectionError(
       'unsupported-version',
       `${this.#channel.peer} has no usable version of ${name}: ${detail}`,

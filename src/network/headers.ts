@@ -46,10 +46,12 @@ export function parseRequestHeader(frame: Buffer, served: ServedApis): ParsedHea
   const correlationId = frame.readInt32BE(4)
   const api = apiOf(apiKey)
   const range = served.get(apiKey)
-  if (!api || !range) throw new RequestRefused(`api key ${apiKey}${api ? ` (${api.name})` : ''} is not served here`)
+  if (!api || !range) throw new RequestRefused(`API key ${apiKey}${api ? ` (${api.name})` : ''} is not supported`)
   if (apiVersion < range.min || apiVersion > range.max) {
     if (apiKey !== API_VERSIONS_KEY)
-      throw new RequestRefused(`${api.name} version ${apiVersion} is not served (${range.min} to ${range.max} are)`)
+      throw new RequestRefused(
+        `${api.name} version ${apiVersion} is not supported (supported: ${range.min} to ${range.max})`,
+      )
     // The header of a future version may differ; its fixed part is enough for the version-0 answer.
     const bodyStart = frame.length
     const unsupported = { responseHeaderVersion: 0, unsupportedApiVersions: true }

@@ -154,9 +154,13 @@ for (const [what, bytes, line] of [
   ['a negative size', Buffer.from([0x80, 0, 0, 0]), /negative size/],
   ['HTTP', Buffer.from('GET / HTTP/1.1\r\n\r\n'), /speaks HTTP/],
   ['a frame without a header', frameOf(Buffer.from([0, 3, 0])), /3 bytes has no header/],
-  ['an api key that does not exist', request(1, { key: 999 }), /api key 999 is not served here/],
-  ['an api that this listener does not serve', request(1, { key: 4 }), /not served here/],
-  ['a version that is not served', request(1, { version: 14 }), /Metadata version 14 is not served \(0 to 13 are\)/],
+  ['an api key that does not exist', request(1, { key: 999 }), /API key 999 is not supported/],
+  ['an api that this listener does not serve', request(1, { key: 4 }), /is not supported/],
+  [
+    'a version that is not served',
+    request(1, { version: 14 }),
+    /Metadata version 14 is not supported \(supported: 0 to 13\)/,
+  ],
   ['a client id beyond the frame', frameOf(Buffer.from([0, 3, 0, 1, 0, 0, 0, 1, 0, 50])), /cannot be read/],
 ] as const) {
   test(`${what} closes the connection with a line in the log`, async t => {
@@ -165,7 +169,7 @@ for (const [what, bytes, line] of [
     await client.write(bytes)
     await client.closed
     assert.equal(logger.lines.length, 1)
-    assert.match(logger.lines[0] ?? '', /^warn closing the connection of 127\.0\.0\.1/)
+    assert.match(logger.lines[0] ?? '', /^warn closing the connection from 127\.0\.0\.1/)
     assert.match(logger.lines[0] ?? '', line)
   })
 }

@@ -91,7 +91,7 @@ export class ServerConnection implements ClientContext {
     this.#logger = settings.logger.child({ connection: this.connectionId, listener: this.listener })
     const { login } = place
     this.#login = login && new SaslSession(login, settings.clock)
-    this.#loginTimer = login && settings.clock.after(LOGIN_MS_MAX, () => this.destroy('did not log in'))
+    this.#loginTimer = login && settings.clock.after(LOGIN_MS_MAX, () => this.destroy('did not authenticate'))
     this.#assembler = new FrameAssembler({
       frameBytesMax: login ? Math.min(login.requestBytesMax, settings.requestBytesMax) : settings.requestBytesMax,
       mayAlias: true,
@@ -257,7 +257,7 @@ export class ServerConnection implements ClientContext {
     const { apiKey, apiVersion, correlationId, clientId } = header
     const body = frame.subarray(header.bodyStart)
     if (this.#login?.concerns(apiKey)) return await this.#logIn(this.#login, { apiKey, apiVersion, body })
-    if (this.#login?.isExpired) throw new RequestRefused('the session of its login has expired')
+    if (this.#login?.isExpired) throw new RequestRefused('the SASL session has expired')
     if (header.unsupportedApiVersions) return [unsupportedApiVersionsAnswer(this.#settings.served)]
     this.#clientSoftware = softwareOf(header, body) ?? this.#clientSoftware
     return await this.#settings.handler({ apiKey, apiVersion, correlationId, clientId, body, ...rest }, this)
@@ -282,7 +282,7 @@ export class ServerConnection implements ClientContext {
 
   #giveUp(error: unknown): void {
     if (error instanceof FrameError || error instanceof RequestRefused)
-      this.#logger.warn(`closing the connection of ${this.remoteAddress}: ${error.message}`)
+      this.#logger.warn(`closing the connection from ${this.remoteAddress}: ${error.message}`)
     else if (!this.#socket.destroyed)
       this.#logger.error('closing the connection: its request failed', {
         error: messageOf(error),

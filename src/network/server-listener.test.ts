@@ -89,7 +89,7 @@ test('more connections than allowed are refused with a line in the log', async t
   const first = await connect()
   const second = await connect()
   await second.closed
-  assert.match(logger.lines[0] ?? '', /refusing a connection of .*: 1 are open/)
+  assert.match(logger.lines[0] ?? '', /rejecting a connection from .*: the limit of 1 connections is reached/)
   await first.write(request(4))
   assert.equal((await first.next()).readInt32BE(0), 4)
 })

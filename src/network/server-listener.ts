@@ -100,7 +100,9 @@ export class KafkaServer {
     if (server instanceof TlsServer) this.#acceptTls(server)
     else server.on('connection', socket => this.#enters(socket) && this.#admit(socket, ANONYMOUS))
     server.on('drop', drop =>
-      options.logger.warn(`refusing a connection of ${drop?.remoteAddress}: ${server.maxConnections} are open`),
+      options.logger.warn(
+        `rejecting a connection from ${drop?.remoteAddress}: the limit of ${server.maxConnections} connections is reached`,
+      ),
     )
     server.on('error', error => options.logger.error(`listener ${options.name}: ${error.message}`))
     this.#sweep = this.#sweepLater()
@@ -137,7 +139,7 @@ export class KafkaServer {
     const drained = new AbortController()
     const allClosed = Promise.all(open.map(connection => connection.closed)).then(() => drained.abort())
     await sleep(this.#options.clock, timeoutMs, drained.signal)
-    for (const connection of open) connection.destroy('the listener closes')
+    for (const connection of open) connection.destroy('the listener is closing')
     await Promise.all([allClosed, stopped])
   }
 
@@ -152,7 +154,7 @@ export class KafkaServer {
     })
     server.on('tlsClientError', (error, socket) => {
       const detail = { client: socket.remoteAddress ?? 'unknown', reason: messageOf(error) }
-      if (isHangUp(error)) logger.debug('a client left during the TLS handshake', detail)
+      if (isHangUp(error)) logger.debug('a client disconnected during the TLS handshake', detail)
       else logger.warn('a TLS handshake failed', detail)
       socket.destroy()
     })
@@ -162,7 +164,7 @@ export class KafkaServer {
         this.#admit(socket, tlsPrincipal(socket, this.#security))
       } catch (error) {
         const client = socket.remoteAddress ?? 'unknown'
-        logger.warn('a client certificate is refused', { client, reason: messageOf(error) })
+        logger.warn('rejected a client certificate', { client, reason: messageOf(error) })
         socket.destroy()
       }
     })
@@ -183,7 +185,7 @@ export class KafkaServer {
       socket.once('close', leave)
       return true
     }
-    this.#options.logger.info('a connection is refused: too many from its address', { client: address })
+    this.#options.logger.info('rejected a connection: too many connections from its address', { client: address })
     // Nobody else listens for what may go wrong with it.
     socket.on('error', () => {})
     socket.destroy()
@@ -193,7 +195,7 @@ export class KafkaServer {
   /** Whoever comes too often waits for the refusal, and trying again costs time. */
   #refuseLater(socket: Socket, delayMs: number): void {
     const { clock, logger } = this.#options
-    logger.debug('a connection is refused: its address is over its quota of connections per second', {
+    logger.debug('rejected a connection: its address exceeds the connection rate quota', {
       client: addressOf(socket),
     })
     socket.pause()
@@ -234,7 +236,7 @@ export class KafkaServer {
     if (begun) return
     this.#held.add(socket)
     socket.once('close', () => this.#held.delete(socket))
-    logger.debug('a connection waits for others to close', { client: addressOf(socket) })
+    logger.debug('delaying a connection: the connection limit is reached', { client: addressOf(socket) })
     if (this.#closing) socket.destroy()
   }
 
@@ -247,7 +249,7 @@ export class KafkaServer {
     const connection = new ServerConnection(socket, place, settings)
     this.#connections.add(connection)
     void connection.closed.then(() => this.#connections.delete(connection))
-    if (this.#closing) connection.destroy('the listener closes')
+    if (this.#closing) connection.destroy('the listener is closing')
   }
 
   /** One timer for all connections: closes each at most a tenth of the timeout (and a minute) late. */
@@ -268,7 +270,7 @@ export class KafkaServer {
     return clock.after(STALL_CHECK_MS, () => {
       const now = clock.monotonicMs()
       if (answerBudget && answerBudget.waitingCount > 0)
-        this.#giveUp('take their answers', connection => connection.stalledMs(now))
+        this.#giveUp('read their responses', connection => connection.stalledMs(now))
       if (requestBudget && requestBudget.waitingCount > 0)
         this.#giveUp('finish their requests', connection => connection.unfinishedMs(now))
       this.#stallCheck = this.#checkStallsLater()
@@ -280,7 +282,7 @@ export class KafkaServer {
     for (const connection of stalled) connection.destroy(`does not ${what}`)
     if (stalled.length === 0) return
     const { logger } = this.#options
-    logger.warn(`closed ${stalled.length} connections that do not ${what}: others wait for the memory`)
+    logger.warn(`closed ${stalled.length} connections that do not ${what}, to free memory for other clients`)
   }
 }
 

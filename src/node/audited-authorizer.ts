@@ -14,7 +14,7 @@ export function audited(authorizer: Authorizer, to: Logger): Authorizer {
     },
     allowsSome(image, requester, action) {
       const isAllowed = authorizer.allowsSome(image, requester, action)
-      if (!isAllowed) logger.debug('refused on every name', { ...requester, ...action })
+      if (!isAllowed) logger.debug('refused for all resources of this type', { ...requester, ...action })
       return isAllowed
     },
   }

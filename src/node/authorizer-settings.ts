@@ -16,7 +16,7 @@ export function authorizerOf(
   const allowIfNoAcl = properties.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true'
   if (superUsers.size === 0 && !allowIfNoAcl)
     warnings.push(
-      'super.users is empty: in a cluster without ACLs nobody may do anything, not even create the first ACL',
+      'super.users is empty: in a cluster without ACLs, all requests are denied, including the creation of the first ACL',
     )
   return new StandardAuthorizer({ superUsers, allowIfNoAcl })
 }

@@ -78,7 +78,7 @@ export class ConnectionLimitsFromConfigs implements ImageSubscriber {
     try {
       return (await lookup(host, { all: true })).map(({ address }) => address)
     } catch (error) {
-      this.#options.logger.warn(`${where} names a host without an address`, { host, reason: messageOf(error) })
+      this.#options.logger.warn(`${where} names a host that cannot be resolved`, { host, reason: messageOf(error) })
       return []
     }
   }

@@ -15,13 +15,11 @@ export function coordinatorMetrics(figures: CoordinatorFigures): MetricsSource {
     new Gauge({ name: `lockstep_${name}`, help, labelNames, registers: [registry] })
   const groups = gauge(
     'groups',
-    'Groups that the node coordinates, those with nothing but offsets included, by type (classic, consumer, share) and state',
+    'Groups that the node coordinates, including those with only offsets, by type (classic, consumer, share) and state',
     ['type', 'state'],
   )
-  const members = gauge('group_members', 'Members of the groups that the node coordinates, by type of the group', [
-    'type',
-  ])
-  const commits = gauge('group_offset_commits', 'Offsets committed since the start')
+  const members = gauge('group_members', 'Members of the groups that the node coordinates, by group type', ['type'])
+  const commits = gauge('group_offset_commits', 'Offsets committed since the node started')
   const transactions = gauge('transactions', 'Transactional ids that the node coordinates, by state', ['state'])
   const completing = gauge('transactions_completing', 'Transactions whose end is decided and whose markers are written')
   const oldest = gauge('transactions_oldest_open_seconds', 'How long the oldest open transaction has been open')

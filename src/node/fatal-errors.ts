@@ -11,7 +11,7 @@ const EXIT_CODE = 1
 export function endOnFatalErrors(logger: Logger): void {
   process.on('uncaughtException', (error: unknown, origin) => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    logger.error('an error that nobody expected ends the node', { origin, error: text })
+    logger.error('the node is exiting because of an unexpected error', { origin, error: text })
     process.exit(EXIT_CODE)
   })
 }

@@ -54,7 +54,7 @@ export function parseListeners(texts: ListenerTexts, problems: string[]): Listen
   }
   if (listen.length === 0) problems.push('listeners: at least one listener for clients is needed')
   const names = listen.map(endpoint => endpoint.name)
-  if (new Set(names).size < names.length) problems.push('listeners: each listener needs a name of its own')
+  if (new Set(names).size < names.length) problems.push('listeners: each listener needs a unique name')
   return { listen, advertised }
 }
 

@@ -61,12 +61,15 @@ function cleanerMetrics(cleaner: LogCleaner<Replica>): MetricsSource {
   const uncleanable = gauge('uncleanable_partition', 'Logs that cannot be cleaned; the reason is in the node log', [
     'partition',
   ])
-  const dirtiest = gauge('max_dirty_ratio', 'Dirty part of the dirtiest log at the last look, 0 to 1')
-  const delay = gauge('max_compaction_delay_seconds', 'How long max.compaction.lag.ms was passed at the last look')
-  const age = gauge('seconds_since_last_run', 'Time since logs to clean were last looked for')
-  const passes = gauge('passes', 'Logs cleaned since the start')
-  const bytes = gauge('bytes', 'Bytes read and written by cleaning since the start', ['direction'])
-  const removed = gauge('records_removed', 'Records removed by cleaning since the start')
+  const dirtiest = gauge('max_dirty_ratio', 'Highest dirty ratio of any log at the last check, 0 to 1')
+  const delay = gauge(
+    'max_compaction_delay_seconds',
+    'Time by which max.compaction.lag.ms was exceeded at the last check',
+  )
+  const age = gauge('seconds_since_last_run', 'Time since the cleaner last checked for logs to clean')
+  const passes = gauge('passes', 'Logs cleaned since the node started')
+  const bytes = gauge('bytes', 'Bytes read and written by the cleaner since the node started', ['direction'])
+  const removed = gauge('records_removed', 'Records removed by the cleaner since the node started')
   return {
     text: () => {
       const figures = cleaner.figures

@@ -23,7 +23,7 @@ export const ownProperties = {
   }),
   'rest.advertised.listeners': listRow({
     mutable: false,
-    doc: 'Where others reach REST; the address of rest.listeners if absent. Shown by GET /nodes.',
+    doc: 'Advertised URL of the REST API, returned by GET /nodes. Default: rest.listeners.',
     check: items =>
       items.map(restListenerProblem).find(problem => problem) ??
       (items.length === 1 ? undefined : 'needs exactly one address'),
@@ -63,7 +63,7 @@ export const ownProperties = {
     min: 1048576,
     long: true,
     mutable: false,
-    doc: 'Bytes that all links of this node together may have in flight between sources and logs.',
+    doc: 'Maximum bytes in flight between sources and logs, for all links of this node.',
   }),
   'mirror.reverse.transaction.wait.ms': intRow({
     default: 60_000,
@@ -77,13 +77,13 @@ export const ownProperties = {
     default: [],
     mutable: false,
     sensitive: true,
-    doc: 'SCRAM users that a node with an empty data directory begins with, as in kafka-storage format --add-scram: SCRAM-SHA-512=[name=admin,password=secret]; more behind semicolons.',
+    doc: 'SCRAM users to create when the data directory is empty, as in kafka-storage format --add-scram: SCRAM-SHA-512=[name=admin,password=secret]. Separate users with semicolons.',
     parse: parseFirstUsers,
     format: users => users.map(({ name }) => name).join(', '),
   } satisfies ConfigRow<FirstUser[]> as ConfigRow<FirstUser[]>,
   'lockstep.secret.key.file': stringRow({
     mutable: false,
-    doc: 'File with the keys that encrypt secrets of links: base64 of 32 bytes a line, the first encrypts. Default: lockstep-secret.key in the data directory, made when it is not there.',
+    doc: 'File with the keys for link secrets, one base64-encoded 32-byte key per line. The first key encrypts. Default: lockstep-secret.key in the data directory, created if missing.',
   }),
   'lockstep.tls.reload.interval.ms': intRow({
     default: 10_000,

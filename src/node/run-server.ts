@@ -76,7 +76,7 @@ async function serve(options: ServerOptions): Promise<number> {
     return 0
   } catch (error) {
     const hint = error instanceof OperationalError && error.hint ? ` (${error.hint})` : ''
-    logger.error('the node cannot go on', { error: messageOf(error) })
+    logger.error('the node is stopping because of a fatal error', { error: messageOf(error) })
     process.stderr.write(`Error: ${messageOf(error)}${hint}\n`)
     return 1
   }

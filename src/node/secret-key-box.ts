@@ -53,7 +53,7 @@ export class SecretKeyBox implements SecretBox {
     const key = this.#keys.find(known => known.id === parts?.keyId)
     if (!parts || !key)
       throw new SecretBoxError(
-        `${property} was encrypted with key ${parts?.keyId ?? 'of another kind'}, which this node does not have`,
+        `${property} was encrypted with key ${parts?.keyId ?? 'of an unknown format'}, which this node does not have`,
       )
     const bytes = Buffer.from(parts.content, 'base64url')
     try {
@@ -63,7 +63,7 @@ export class SecretKeyBox implements SecretBox {
       const content = bytes.subarray(VECTOR_BYTES + TAG_BYTES)
       return Buffer.concat([decipher.update(content), decipher.final()]).toString()
     } catch {
-      throw new SecretBoxError(`${property} cannot be decrypted: it was changed, or is not that of this property`)
+      throw new SecretBoxError(`${property} cannot be decrypted: the value is corrupt or belongs to another property`)
     }
   }
 }

@@ -44,7 +44,7 @@ test('the authorizer is the standard one or none, and super users have a type', 
   strictEqual(authorizer.allows(emptyImage('c'), { principal: 'User:bob', host: '::1' }, ask), false)
   match(problemsOf({ ...standard, 'super.users': 'admin' }).join(), /super.users: "admin" is not of the form User:name/)
   match(problemsOf({ 'authorizer.class.name': 'x.Y' }).join(), /the only authorizer is/)
-  match(settingsOf(standard).warnings.join(), /nobody may do anything/)
+  match(settingsOf(standard).warnings.join(), /all requests are denied/)
 })
 
 test("Kafka's combined-mode file is understood; its controller listener is left out", () => {
@@ -96,7 +96,7 @@ test('a node that joins listens where the other brokers look for it', () => {
     'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,CLIENTS:PLAINTEXT',
   }
   const [problem, ...others] = problemsOf(joining)
-  match(problem ?? '', /under INTERNAL, and listeners has CLIENTS alone/)
+  match(problem ?? '', /is INTERNAL, but listeners has only CLIENTS/)
   deepStrictEqual(others, [])
   const both = settingsOf({ ...joining, listeners: 'CLIENTS://:9092,INTERNAL://:9094' })
   strictEqual(both.joined?.brokers.name, 'INTERNAL')
@@ -109,7 +109,7 @@ test('REST off loopback needs to know who may do what, or the word of the operat
   match(problemsOf({ 'rest.listeners': 'ftp://127.0.0.1:8090' })[0] ?? '', /must look like/)
   const users = settingsOf({ ...away, 'rest.users': '/etc/users' })
   deepStrictEqual([users.rest.usersFile, users.rest.anonymousAllowed], ['/etc/users', false])
-  match(users.warnings.join(), /in the clear/)
+  match(users.warnings.join(), /unencrypted/)
   const class_ = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
   strictEqual(settingsOf({ ...away, 'authorizer.class.name': class_ }).rest.anonymousAllowed, false)
   strictEqual(settingsOf({ ...away, 'rest.allow.anonymous': 'true' }).rest.anonymousAllowed, true)
@@ -140,7 +140,7 @@ test('classes that decide who somebody is are refused, those of Kafka are known'
   const kafka = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'
   deepStrictEqual(problemsOf({ 'principal.builder.class': kafka }), [])
   const handler = 'listener.name.plaintext.plain.sasl.server.callback.handler.class'
-  match(problemsOf({ [handler]: 'com.acme.Ldap' })[0] ?? '', /com.acme.Ldap cannot be run here/)
+  match(problemsOf({ [handler]: 'com.acme.Ldap' })[0] ?? '', /com.acme.Ldap is not supported/)
 })
 
 test('a broken JAAS text is refused without its secrets', () => {

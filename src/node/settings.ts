@@ -140,9 +140,7 @@ const valuesOf = (properties: ReadonlyMap<string, string>, names: RegExp): strin
 function requireFollowersListener({ listen }: ListenerSettings, { brokers }: JoinedSettings, problems: string[]): void {
   const names = listen.map(({ name }) => name)
   if (listen.length === 0 || names.includes(brokers.name)) return
-  problems.push(
-    `inter.broker.listener.name: brokers reach each other under ${brokers.name}, and listeners has ${names.join(', ')} alone`,
-  )
+  problems.push(`inter.broker.listener.name is ${brokers.name}, but listeners has only ${names.join(', ')}`)
 }
 
 /** A number property of Kafka: the file's value or the default. */
@@ -188,7 +186,7 @@ function checkKafkaValues(properties: ReadonlyMap<string, string>, problems: str
       row?.parse(text)
     } catch (error) {
       if (!(error instanceof ConfigValueError)) throw error
-      problems.push(`${name} ${row?.sensitive ? 'has a value that is not accepted' : error.message}`)
+      problems.push(`${name} ${row?.sensitive ? 'has an invalid value' : error.message}`)
     }
   }
 }
@@ -230,7 +228,7 @@ function isBrokerOnly(properties: ReadonlyMap<string, string>, problems: string[
   const voters = properties.get('controller.quorum.voters')?.split(',') ?? []
   if (voters.length > 1)
     problems.push(
-      'controller.quorum.voters: a standalone node is a quorum of its own and may name only itself; to join a cluster, set process.roles=broker',
+      'controller.quorum.voters: a standalone node may name only itself; to join a cluster, set process.roles=broker',
     )
   return false
 }

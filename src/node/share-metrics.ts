@@ -13,12 +13,12 @@ export function shareMetrics(figures: ShareMetricsFigures): MetricsSource {
   const registry = new Registry()
   const gauge = (name: string, help: string) =>
     new Gauge({ name: `lockstep_share_${name}`, help, registers: [registry] })
-  const partitions = gauge('partitions', 'Partitions that share groups read now, one for each group')
-  const acquired = gauge('acquired_records', 'Records that members of share groups hold')
-  const delivered = gauge('delivered_records', 'Records given to members of share groups since the start')
+  const partitions = gauge('partitions', 'Active share partitions, one per group and partition')
+  const acquired = gauge('acquired_records', 'Records currently acquired by share group members')
+  const delivered = gauge('delivered_records', 'Records delivered to share group members since the node started')
   const acknowledged = gauge('acknowledged_records', 'Records acknowledged by members of share groups')
   const states = gauge('states', 'Partitions of share groups whose state this node coordinates')
-  const writes = gauge('state_records', 'Records written to __share_group_state since the start')
+  const writes = gauge('state_records', 'Records written to __share_group_state since the node started')
   return {
     text: () => {
       const ofPartitions = figures.partitions()

@@ -60,14 +60,14 @@ export function storageMetrics({ disk, replicas }: StorageHealth): MetricsSource
     'lockstep_disk_failed',
     '1 while the disk is full, fails or hangs. A joined node then leads nothing',
   )
-  const errors = counter('lockstep_disk_errors_total', 'Log operations and probes that the file system has failed')
+  const errors = counter('lockstep_disk_errors_total', 'Log operations and probes that failed with a file system error')
   const impaired = gauge(
     'lockstep_replicas_impaired',
     'Local replicas that are offline, or that refuse a follower to protect its records',
   )
   const damaged = counter(
     'lockstep_damaged_leader_total',
-    'Times that a follower showed this node that a log it was elected to lead had lost records',
+    'Times that this node, as leader, detected from a follower that its log had lost records',
   )
   return {
     text: () => {

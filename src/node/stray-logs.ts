@@ -15,7 +15,7 @@ export async function setAsideStrayLogs(
     const assigned = known?.name === topic ? known.partitions[partition] : undefined
     if (assigned && (hostedBy === undefined || assigned.replicas.includes(hostedBy))) continue
     const directory = await store.setAside(topic, partition)
-    logger.warn('a partition directory that belongs to no topic here was set aside; delete it when it is not needed', {
+    logger.warn('renamed a stray partition directory; delete it if it is not needed', {
       directory,
     })
   }

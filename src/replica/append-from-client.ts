@@ -137,7 +137,7 @@ async function acknowledge(
     if (partition.isr.length >= partition.effectiveMinIsr) return
     throw new ClientAppendError(
       ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
-      `${partition.name}: written, but the in-sync replicas became too few`,
+      `${partition.name}: the records were written, but to too few in-sync replicas`,
     )
   }
   if (result === 'gone')

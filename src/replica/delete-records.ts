@@ -23,7 +23,7 @@ export function deleteRecordsBefore(
     if (!partition.settings.deletes)
       throw new PartitionUnavailable(
         ErrorCode.POLICY_VIOLATION,
-        `the cleanup policy of ${partition.topic} keeps records`,
+        `the cleanup policy of ${partition.topic} does not allow deleting records`,
       )
     const target = offset === HIGH_WATERMARK ? partition.highWatermark : offset
     if (target < 0 || target > partition.highWatermark)

@@ -75,4 +75,7 @@ function visibleEnd(partition: Replica, { visibility }: OffsetQuestion): number 
 }
 
 const endUnknown = ({ name }: Replica) =>
-  new PartitionUnavailable(ErrorCode.OFFSET_NOT_AVAILABLE, `${name} has a new leader that does not know its end yet`)
+  new PartitionUnavailable(
+    ErrorCode.OFFSET_NOT_AVAILABLE,
+    `${name} has a new leader whose high watermark has not caught up yet`,
+  )

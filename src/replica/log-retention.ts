@@ -66,7 +66,7 @@ export class LogRetention {
     const jumpMs = now.wallMs - before.wallMs - (now.monotonicMs - before.monotonicMs)
     if (jumpMs > CLOCK_JUMP_MS) {
       this.#ageCountsFromMs = now.monotonicMs + AFTER_JUMP_MS
-      this.#logger.warn('the clock jumped forward: for an hour nothing is deleted because of its age', {
+      this.#logger.warn('the clock jumped forward; time-based retention is suspended for an hour', {
         jumpMs: Math.round(jumpMs),
       })
     } else if (jumpMs < -CLOCK_JUMP_MS) this.#ageCountsFromMs = now.monotonicMs

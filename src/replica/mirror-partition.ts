@@ -108,7 +108,10 @@ export class MirrorPartition {
   truncateTo(offset: number): Promise<MirrorState> {
     return this.#write(async () => {
       if (this.#partition.cutNeedsNewEpoch(offset))
-        throw new LogError('conflict', `${this.#partition.name} can be cut at ${offset} only in a new leader epoch`)
+        throw new LogError(
+          'conflict',
+          `${this.#partition.name} can be truncated to ${offset} only in a new leader epoch`,
+        )
       const { log, leaderEpoch } = this.#partition
       await log.truncateAsLeader(offset, leaderEpoch)
       // The present epoch may have begun in what was cut: followers are told by it where theirs part from this log.

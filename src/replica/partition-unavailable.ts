@@ -18,4 +18,4 @@ export const ledElsewhere = (name: string, leader: number): PartitionUnavailable
 export const removedReplica = (name: string, why: 'deleted' | 'moved'): PartitionUnavailable =>
   why === 'deleted'
     ? new PartitionUnavailable(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `${name} was deleted`)
-    : new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${name} has no replica here any more`)
+    : new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${name} no longer has a replica on this node`)

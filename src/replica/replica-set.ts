@@ -290,7 +290,8 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
       if (!topic || !isOurs || this.#closed || this.#hosted.get(key)) return true
       try {
         await this.#host(topic, index, how)
-        if (this.#hosted.get(key)) this.#logger.info('a partition is back', { partition: `${topic.name}-${index}` })
+        if (this.#hosted.get(key))
+          this.#logger.info('a partition is back online', { partition: `${topic.name}-${index}` })
         return true
       } catch (error) {
         this.#goOffline(topic, index, error)
@@ -322,9 +323,12 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     if (replica) await this.#retire(replica, removedReplica(name, why))
     try {
       await this.#options.logs.deleteLog(topic.name, index)
-      if (why === 'moved') this.#logger.info('a partition has no replica here any more', { partition: name })
+      if (why === 'moved') this.#logger.info('a partition no longer has a replica on this node', { partition: name })
     } catch (error) {
-      this.#logger.error('the log of a deleted partition stays', { partition: name, error: messageOf(error) })
+      this.#logger.error('could not remove the log of a deleted partition', {
+        partition: name,
+        error: messageOf(error),
+      })
     }
   }
 

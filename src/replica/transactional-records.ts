@@ -42,7 +42,7 @@ export function checkTransactional(
   if (partition.verifications.isOutOfOrder(header, known))
     throw new ClientAppendError(
       ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-      `${partition.name}: producer ${header.producerId} has earlier records on their way than sequence ${header.baseSequence}`,
+      `${partition.name}: producer ${header.producerId} has records in flight before sequence ${header.baseSequence}`,
     )
 }
 

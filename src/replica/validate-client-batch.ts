@@ -85,7 +85,7 @@ function checkMagic(records: Buffer): void {
   if (records.length <= at.magic) return
   const magic = magicAt(records, 0)
   if (magic === 0 || magic === 1) throw malformed(`message format ${magic} is not supported, only record batches are`)
-  if (magic !== 2) throw new ClientAppendError(ErrorCode.CORRUPT_MESSAGE, `magic ${magic} is no record format`)
+  if (magic !== 2) throw new ClientAppendError(ErrorCode.CORRUPT_MESSAGE, `magic ${magic} is not a known record format`)
 }
 
 function checkSize(header: Pick<BatchHeader, 'sizeBytes'>, rules: AppendRules): void {
@@ -102,7 +102,7 @@ function checkSize(header: Pick<BatchHeader, 'sizeBytes'>, rules: AppendRules): 
 }
 
 function checkHeader(header: BatchHeader): void {
-  if (header.recordCount <= 0) throw invalid(`the batch says it has ${header.recordCount} records`)
+  if (header.recordCount <= 0) throw invalid(`the batch declares ${header.recordCount} records`)
   if (header.lastOffsetDelta + 1 !== header.recordCount)
     throw invalid(`the batch has ${header.recordCount} records but covers ${header.lastOffsetDelta + 1} offsets`)
   if (isControl(header)) throw invalid('clients may not write control batches')

@@ -21,7 +21,7 @@ export function askForLogin(app: FastifyInstance, login: Login, forwarding?: For
     const { authorization, 'x-lockstep-forwarded': vouched } = request.headers
     if (typeof vouched === 'string') {
       const client = forwarding?.clientOf(vouched)
-      if (!client) throw restError('LOGIN_REFUSED', { reason: 'no node of this cluster vouches for this request' })
+      if (!client) throw restError('LOGIN_REFUSED', { reason: 'the request is not signed by a node of this cluster' })
       clients.set(request, client)
       return
     }

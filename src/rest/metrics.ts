@@ -201,7 +201,7 @@ export const linkMetricRows: readonly LinkMetric[] = [
     name: 'lockstep_link_task_last_success_seconds',
     ofCoordinator: true,
     type: 'gauge',
-    help: 'When a sync task of the link last ended without errors, in seconds since 1970; absent if not since the node started',
+    help: 'Unix time of the last successful run of a sync task; absent if none since the node started',
     labels: ['link', 'task'],
     samples: ({ links }) =>
       links.flatMap(({ name: link, tasks }) =>
@@ -214,7 +214,7 @@ export const linkMetricRows: readonly LinkMetric[] = [
     name: 'lockstep_group_offsets_synced_total',
     ofCoordinator: true,
     type: 'counter',
-    help: 'Offsets of consumer groups that the link has written here since the node started',
+    help: 'Group offsets that the link has synced since the node started',
     labels: ['link'],
     samples: ({ links }) => links.map(link => ({ labels: { link: link.name }, value: link.groupOffsets.synced })),
   },
@@ -222,7 +222,7 @@ export const linkMetricRows: readonly LinkMetric[] = [
     name: 'lockstep_group_offsets_skipped_total',
     ofCoordinator: true,
     type: 'counter',
-    help: 'Offsets of consumer groups that the link did not write here since the node started, by reason, counted once per round',
+    help: 'Group offsets that the link has skipped since the node started, by reason, counted once per sync',
     labels: ['link', 'reason'],
     samples: ({ links }) =>
       links.flatMap(({ name: link, groupOffsets }) =>
@@ -270,14 +270,14 @@ export const linkMetricRows: readonly LinkMetric[] = [
     name: 'lockstep_acls_owned',
     ofCoordinator: true,
     type: 'gauge',
-    help: 'ACLs of this cluster that the link created and would delete',
+    help: 'ACLs of this cluster that the link created and manages',
     labels: ['link'],
     samples: ({ links }) => links.map(link => ({ labels: { link: link.name }, value: link.ownedAcls })),
   },
   {
     name: 'lockstep_fetch_throttle_seconds',
     type: 'counter',
-    help: 'Seconds for which fetches of the link were held back since the node started, by mirror.max.bytes.per.second or by the source; those of all its connections added up',
+    help: 'Seconds that mirror.max.bytes.per.second or the source throttled fetches since the node started, summed over the connections of the link',
     labels: ['link'],
     samples: ({ links }) => links.map(link => ({ labels: { link: link.name }, value: link.heldBackMs / 1000 })),
   },

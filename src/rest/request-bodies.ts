@@ -44,7 +44,7 @@ export function refuseMalformed(error: Error & { code?: string }, socket: Socket
       : error.code === 'HPE_HEADER_OVERFLOW'
         ? [431, 'Request Header Fields Too Large']
         : [400, 'Bad Request']
-  const body = errorText(status, status === 408 ? 'the request did not come in whole in time' : text)
+  const body = errorText(status, status === 408 ? 'the request was not received completely before the timeout' : text)
   if (socket.writable)
     socket.write(
       `HTTP/1.1 ${status} ${text}\r\nContent-Type: application/json; charset=utf-8\r\nContent-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,

@@ -18,7 +18,7 @@ export class ApiTimeout {
     const over = new AbortController()
     const cancel = onAbort(signal, () => over.abort(signal?.reason))
     const timer = this.#clock.after(this.#timeoutMs, () => {
-      const message = `no answer of the source in ${this.#timeoutMs} ms (default.api.timeout.ms)`
+      const message = `no response from the source in ${this.#timeoutMs} ms (default.api.timeout.ms)`
       over.abort(new SourceError('timeout', message))
     })
     try {

@@ -104,7 +104,7 @@ test('a probe passes while all is well, and tells of a broker that is advertised
   const query = { spec: 'latest', isolation: 'read_uncommitted' } as const
   await assert.rejects(during(until, source.listOffsets('orders', [0], query)), SourceError)
   const { unreachable } = await probe()
-  failure('advertised-listener', /advertises broker 2 at 127\.0\.0\.1:1, where nothing answers/)(unreachable)
+  failure('advertised-listener', /advertises broker 2 at 127\.0\.0\.1:1, which is unreachable/)(unreachable)
   Object.assign(second ?? {}, { advertised: { host: '127.0.0.1', port: second?.server.port } })
   assert.equal((await probe()).unreachable, undefined)
 })
@@ -114,7 +114,7 @@ test('a probe fails if no advertised broker can be reached, or no topic may be d
   const broker = kafka.brokers.get(1) ?? assert.fail()
   const good = broker.advertised
   broker.advertised = { host: '127.0.0.1', port: 1 }
-  await assert.rejects(during(until, open().probe([])), failure('advertised-listener', /nothing answers/))
+  await assert.rejects(during(until, open().probe([])), failure('advertised-listener', /is unreachable/))
   broker.advertised = good
   kafka.addTopic('secret', [1]).errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
   kafka.addTopic('orders', [1])

@@ -46,7 +46,7 @@ export async function fetchMetadata(
   const includeTopicAuthorizedOperations = withRights && version >= RIGHTS_VERSION
   const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations }
   const { response } = await connection.send(MetadataApi, request, { version, signal })
-  if (response.errorCode !== ErrorCode.NONE) throw sourceErrorForCode(response.errorCode, 'asking for metadata')
+  if (response.errorCode !== ErrorCode.NONE) throw sourceErrorForCode(response.errorCode, 'requesting metadata')
   return {
     clusterId: response.clusterId ?? '',
     brokers: response.brokers.map(({ nodeId, host, port, rack }) => ({ id: nodeId, host, port, rack })),

@@ -61,7 +61,7 @@ async function proveAccess(pool: BrokerPool, names: readonly string[], signal?: 
   if (answers.length === 0 || !answers.every(({ kind }) => kind === 'unauthorized')) return
   const some = names.slice(0, 3).join(', ')
   const which = names.length > 3 ? `${some} and ${names.length - 3} more` : some
-  throw new SourceError('authorization', `the link may not describe any of its source topics (${which})`)
+  throw new SourceError('authorization', `the link is not authorized to describe any of its source topics (${which})`)
 }
 
 /** Never rejects, but with the reason of the signal. */
@@ -138,7 +138,7 @@ async function tryBroker(pool: BrokerPool, broker: Broker, signal?: AbortSignal)
     const failure = sourceErrorOf(error)
     if (failure.failure !== 'tcp' || pool.wasReached(broker) || pool.isBootstrap(address))
       return { address, error: failure }
-    const message = `the source advertises broker ${broker.id} at ${address}, where nothing answers: ${failure.message}`
+    const message = `the source advertises broker ${broker.id} at ${address}, which is unreachable: ${failure.message}`
     return { address, error: new SourceError('advertised-listener', message, { cause: failure }) }
   }
 }

@@ -20,6 +20,6 @@ it('refuses to install through a link, which would empty the folder behind it', 
   const result = spawnSync(process.execPath, [join(clone, 'scripts', 'bootstrap.mjs'), 'check'], { encoding: 'utf8' })
 
   assert.equal(result.status, 1)
-  assert.match(result.stderr, /node_modules is a link .* remove the link and run again/)
+  assert.match(result.stderr, /node_modules is a symbolic link .* remove the link and run again/)
   assert.deepEqual(readdirSync(elsewhere), ['of-others'])
 })

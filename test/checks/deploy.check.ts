@@ -165,7 +165,7 @@ for (const mode of ['standalone', 'joined'] as const) {
   test(`the Kubernetes example of a ${mode} node has a configuration that can be used`, () => {
     const { warnings, joined, rest, dataDirectory, secretKeyFile } = settings()
     // The examples say so, too.
-    deepStrictEqual(warnings, ['rest.listeners: passwords travel to 0.0.0.0 in the clear; use https'])
+    deepStrictEqual(warnings, ['rest.listeners: passwords are sent to 0.0.0.0 unencrypted; use https'])
     strictEqual(joined !== undefined, mode === 'joined')
     const { volumeMounts } = pod().containers[0]
     const isMounted = (path: string) => volumeMounts.some(({ mountPath }) => path.startsWith(`${mountPath}/`))

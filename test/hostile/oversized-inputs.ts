@@ -39,7 +39,7 @@ export const oversizedInputs: Readonly<Record<string, { parse: () => unknown; re
   },
   'a zstd frame that expands to 64 MiB': {
     parse: () => decompress('zstd', compress('zstd', Buffer.alloc(64 * MIB)), MIB),
-    refusal: /passes the bound/,
+    refusal: /exceeds the size limit/,
   },
   'a JAAS text of 4 MiB': { parse: () => parseJaas('='.repeat(4 * MIB)), refusal: /longer than the limit/ },
   'a JAAS text with 250,000 options': {

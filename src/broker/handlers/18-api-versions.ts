@@ -21,7 +21,7 @@ export const apiVersions = handlerOf(ApiVersionsApi, {
   versions: { min: 0, max: 4 },
   handle(broker, request, { version, image }) {
     if (version >= SOFTWARE_VERSION && !isPlain(request))
-      throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'client software name or version is not plain')
+      throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'invalid client software name or version')
     const supported = [...(image.brokers.get(broker.brokerId)?.features ?? [])]
     return {
       errorCode: ErrorCode.NONE,

@@ -102,7 +102,7 @@ function describe(broker: BrokerContext, { resource, origin }: Asked): Described
       const problem = topicNameProblem(name)
       if (problem) throw new RequestFailure(ErrorCode.INVALID_TOPIC_EXCEPTION, problem)
       const topic = topicByName(image, name)
-      if (!topic) throw new RequestFailure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `There is no topic ${name}.`)
+      if (!topic) throw new RequestFailure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Topic ${name} does not exist.`)
       const layers = configLayers(image, { ...from, topic: name })
       return describeTopicConfigs(trueLayers(layers, broker.joined?.trueTopicConfigs(topic.id)), keys)
     }

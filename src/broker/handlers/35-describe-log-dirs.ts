@@ -50,7 +50,7 @@ async function spaceOf({ logDirectory, logger }: BrokerContext): Promise<typeof 
   try {
     return await logDirectory.space()
   } catch (error) {
-    logger.warn(`the space of ${logDirectory.path} is unknown: ${messageOf(error)}`)
+    logger.warn(`cannot read the disk usage of ${logDirectory.path}: ${messageOf(error)}`)
     return UNKNOWN_SPACE
   }
 }

@@ -21,7 +21,7 @@ export const electLeaders = handlerOf(ElectLeadersApi, {
     requireAllowedOnCluster(broker, origin, 'ALTER')
     const type = electionTypes[request.electionType]
     if (type === undefined)
-      throw new RequestFailure(ErrorCode.INVALID_REQUEST, `there is no election type ${request.electionType}`)
+      throw new RequestFailure(ErrorCode.INVALID_REQUEST, `unknown election type ${request.electionType}`)
     const asked = request.topicPartitions && partitionsOf(request.topicPartitions)
     const results = await broker.controller.cluster.electLeaders(type, asked)
     const { version, image } = origin

@@ -23,7 +23,7 @@ export const describeCluster = handlerOf(DescribeClusterApi, {
     if (request.endpointType === EndpointType.CONTROLLERS)
       return refused(ErrorCode.MISMATCHED_ENDPOINT_TYPE, 'This endpoint describes brokers, not controllers.')
     if (request.endpointType !== EndpointType.BROKERS)
-      return refused(ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, `There is no endpoint type ${request.endpointType}.`)
+      return refused(ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, `Unknown endpoint type ${request.endpointType}.`)
     const listed = [...image.brokers.values()]
       .filter(broker => !broker.fenced || (version >= FENCED_VERSION && request.includeFencedBrokers))
       .sort((a, b) => a.id - b.id)

@@ -59,7 +59,7 @@ function problemOf(
   if (!allowed(broker, origin, { operation: 'READ', resource: 'TOPIC', name }))
     return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, message: null }
   if (!topicByName(origin.image, name))
-    return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message: `There is no topic ${name}.` }
+    return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message: `Topic ${name} does not exist.` }
   return undefined
 }
 

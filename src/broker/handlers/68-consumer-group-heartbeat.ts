@@ -24,7 +24,7 @@ export const consumerGroupHeartbeat = handlerOf(ConsumerGroupHeartbeatApi, {
     const named = request.subscribedTopicNames ?? []
     const seen = describable(named)
     if (named.some(name => !seen.has(name)))
-      throw new RequestFailure(ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'a subscribed topic may not be described')
+      throw new RequestFailure(ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'not authorized to describe a subscribed topic')
     const answer = await broker.groups.consumers.heartbeat({
       ...request,
       clientId: origin.clientId ?? '',

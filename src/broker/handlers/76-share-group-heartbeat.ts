@@ -19,7 +19,7 @@ export const shareGroupHeartbeat = handlerOf(ShareGroupHeartbeatApi, {
     const names = request.subscribedTopicNames ?? []
     const seen = allowedNames(broker, origin, { operation: 'DESCRIBE', resource: 'TOPIC', names })
     if (names.some(name => !seen.has(name)))
-      throw new RequestFailure(ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'a subscribed topic may not be described')
+      throw new RequestFailure(ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'not authorized to describe a subscribed topic')
     const answer = await broker.groups.shares.heartbeat({
       ...request,
       clientId: origin.clientId ?? '',

@@ -64,7 +64,7 @@ export const shareFetch = handlerOf(ShareFetchApi, {
 /** Kafka's clients send none of these with a renewal. */
 function requireNoFetch({ maxBytes, minBytes, maxRecords, maxWaitMs }: ShareFetchRequest): void {
   if (maxBytes !== 0 || minBytes !== 0 || maxRecords !== 0 || maxWaitMs !== 0)
-    throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'a request that renews locks fetches nothing')
+    throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'a request that renews locks must not fetch records')
 }
 
 /** What the member wants of its session now; nothing at its end. Throws RequestFailure. */
@@ -79,7 +79,10 @@ function sessionPartitions(
     return []
   }
   if (epoch === FIRST_EPOCH && hasAcknowledgements(topics))
-    throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'a session does not begin with acknowledgements')
+    throw new RequestFailure(
+      ErrorCode.INVALID_REQUEST,
+      'the first request of a share session must not contain acknowledgements',
+    )
   return shareSessions.fetch(member, {
     epoch,
     wanted: topics.flatMap(({ topicId, partitions }) =>

@@ -39,7 +39,7 @@ async function createForClient(broker: BrokerContext, { client, clientId }: Requ
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error
     // The topics are missing, as they were; the client asks again.
-    broker.logger.warn('topics that a client asked for could not be created', { clientId, error: error.message })
+    broker.logger.warn('could not auto-create topics', { clientId, error: error.message })
     return []
   }
 }

@@ -11,7 +11,7 @@ import { type Handler, handlerOf, RequestFailure } from '../handler.ts'
 
 /** Not reached: the rows are passed on. */
 const unserved = (): never => {
-  throw new RequestFailure(ErrorCode.UNSUPPORTED_VERSION, 'only the controller does this')
+  throw new RequestFailure(ErrorCode.UNSUPPORTED_VERSION, 'only the controller handles this request')
 }
 
 const NO_TOKEN = {

@@ -23,7 +23,7 @@ export async function forwardOrRefuse(
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error
     const fields = { api: row.name, clientId: request.clientId, error: error.message, hint: error.hint }
-    broker.logger.warn('a request could not be passed on to the controller', fields)
+    broker.logger.warn('could not forward a request to the controller', fields)
     return row.refuse(broker, { request, errorCode: codeOf(error) }, client)
   }
 }
@@ -34,7 +34,7 @@ export function forward(
   { apiKey, apiVersion, correlationId, clientId, body }: Omit<IncomingRequest, 'progress' | 'receivedMs'>,
   { principal, remoteAddress }: ClientContext,
 ): Promise<Buffer> {
-  if (!joined) throw new CloseConnection('there is no controller to pass a request on to')
+  if (!joined) throw new CloseConnection('no controller is available for a forwarded request')
   return joined.forward({ apiKey, apiVersion, correlationId, clientId, body, principal, remoteAddress })
 }
 

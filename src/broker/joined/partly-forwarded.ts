@@ -49,6 +49,6 @@ function decodedRequest<Q, R>(api: Api<Q, Q, R, R>, request: IncomingRequest): Q
   try {
     return api.request.decodeLenient(request.body, request.apiVersion)
   } catch (error) {
-    throw new CloseConnection(`${api.name} cannot be read: ${String(error)}`)
+    throw new CloseConnection(`cannot decode ${api.name}: ${String(error)}`)
   }
 }

@@ -22,7 +22,7 @@ const NO_LEADER = { leader: { leaderId: -1, leaderEpoch: -1 }, endpoint: undefin
 
 /** Throws RequestFailure: a group without a name, or one that the client may not read. */
 export function requireShareGroup(broker: BrokerContext, origin: RequestOrigin, groupId: string | null): void {
-  if (groupId === null || groupId === '') throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'there is no group')
+  if (groupId === null || groupId === '') throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'the group id is missing')
   requireAllowed(broker, origin, { operation: 'READ', resource: 'GROUP', name: groupId })
 }
 

@@ -34,9 +34,9 @@ export class ShareSessions {
     }
     const session =
       shareSessionEpoch === SessionEpoch.INITIAL ? { epoch: 0, places: new Map(), told: new Map() } : present
-    if (!session) throw new RequestFailure(ErrorCode.SHARE_SESSION_NOT_FOUND, 'there is no such share session')
+    if (!session) throw new RequestFailure(ErrorCode.SHARE_SESSION_NOT_FOUND, 'share session not found')
     if (session.epoch !== shareSessionEpoch)
-      throw new RequestFailure(ErrorCode.INVALID_SHARE_SESSION_EPOCH, 'the share session is at another epoch')
+      throw new RequestFailure(ErrorCode.INVALID_SHARE_SESSION_EPOCH, 'invalid share session epoch')
     if (!present && ofClient.size >= SESSIONS_MAX)
       throw new RequestFailure(ErrorCode.SHARE_SESSION_LIMIT_REACHED, 'the connection has too many share sessions')
     session.epoch = shareSessionEpoch === 0x7fff_ffff ? 1 : shareSessionEpoch + 1

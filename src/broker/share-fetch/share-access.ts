@@ -17,9 +17,9 @@ export function shareMember(
 ): ShareMember {
   if ((origin.image.features.get('share.version') ?? 0) < 1)
     throw new RequestFailure(ErrorCode.UNSUPPORTED_VERSION, 'share groups are not enabled')
-  if (groupId === null) throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'there is no group')
+  if (groupId === null) throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'the group id is missing')
   if (!allowed(broker, origin, { operation: 'READ', resource: 'GROUP', name: groupId }))
-    throw new RequestFailure(ErrorCode.GROUP_AUTHORIZATION_FAILED, 'the group may not be read')
+    throw new RequestFailure(ErrorCode.GROUP_AUTHORIZATION_FAILED, 'not authorized to read the group')
   if (memberId === null || memberId === '' || memberId.length > MEMBER_ID_LENGTH_MAX)
     throw new RequestFailure(ErrorCode.INVALID_REQUEST, 'the member id is not valid')
   return { groupId, memberId }

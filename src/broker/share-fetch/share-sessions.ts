@@ -60,7 +60,10 @@ export class ShareSessions {
   /** The member acknowledges outside of fetches. Throws CoordinatorError. */
   acknowledge(member: ShareMember, epoch: number): void {
     if (epoch === FIRST_EPOCH)
-      throw new CoordinatorError(ErrorCode.INVALID_SHARE_SESSION_EPOCH, 'a session begins with a fetch')
+      throw new CoordinatorError(
+        ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+        'a share session must begin with a ShareFetch request',
+      )
     if (epoch === FINAL_EPOCH) return this.final(member)
     const session = this.#at(member, epoch)
     session.epoch = next(session.epoch)
@@ -69,7 +72,7 @@ export class ShareSessions {
   /** Is there a session to end? Throws CoordinatorError SHARE_SESSION_NOT_FOUND if not. */
   final(member: ShareMember): void {
     if (!this.#sessions.has(keyOf(member)))
-      throw new CoordinatorError(ErrorCode.SHARE_SESSION_NOT_FOUND, 'there is no such session')
+      throw new CoordinatorError(ErrorCode.SHARE_SESSION_NOT_FOUND, 'share session not found')
   }
 
   /** Ends the session: what the member holds is free again. */
@@ -102,7 +105,7 @@ export class ShareSessions {
 
   #at(member: ShareMember, epoch: number): ShareSession {
     const session = this.#sessions.get(keyOf(member))
-    if (!session) throw new CoordinatorError(ErrorCode.SHARE_SESSION_NOT_FOUND, 'there is no such session')
+    if (!session) throw new CoordinatorError(ErrorCode.SHARE_SESSION_NOT_FOUND, 'share session not found')
     if (session.epoch !== epoch)
       throw new CoordinatorError(ErrorCode.INVALID_SHARE_SESSION_EPOCH, `the session is at epoch ${session.epoch}`)
     return session

@@ -6,8 +6,6 @@ import { UsageError } from '../usage-error.ts'
 export const printCompletion: CommandAction = async ({ terminal }, [shell = '']) => {
   const script = COMPLETION_SCRIPTS[shell]
   if (script === undefined)
-    throw new UsageError(
-      `there is no completion for "${shell}", only for ${Object.keys(COMPLETION_SCRIPTS).join(', ')}`,
-    )
+    throw new UsageError(`unsupported shell "${shell}"; use one of ${Object.keys(COMPLETION_SCRIPTS).join(', ')}`)
   terminal.out(script)
 }

@@ -47,7 +47,7 @@ export const explainTopic: CommandAction<Options> = async (context, [topic = '']
       if (!(error instanceof RestFailure) || error.status !== 404 || links.length === 1) throw error
     }
   }
-  if (found.length === 0) throw new Error(`no link knows a mirror topic "${topic}"`)
+  if (found.length === 0) throw new Error(`no link has a mirror topic "${topic}"`)
   if (context.format !== 'human') return printData(context, link === undefined ? found.map(plain) : plain(found[0]))
   found.forEach((explanation, index) => {
     if (index > 0) context.terminal.out('\n')

@@ -19,7 +19,7 @@ const COLUMNS: readonly Column<MovedPartition>[] = [
     heading: 'Leads',
     key: 'copies',
     value: row => row.copies,
-    text: row => (row.copies ? 'when it has caught up' : 'at once'),
+    text: row => (row.copies ? 'after catching up' : 'immediately'),
   },
   { heading: 'Error', key: 'error_message', value: row => row.error_message, optional: true },
 ]

@@ -124,7 +124,7 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
     joinedNode(1002, {
       version: null,
       health: 'FENCED',
-      health_message: 'the cluster has heard nothing of it for a session',
+      health_message: 'its broker session expired',
     }),
   ]),
   'DELETE /nodes/1002': undefined,

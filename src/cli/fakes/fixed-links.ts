@@ -57,9 +57,14 @@ const explanation = {
   source_topic_name: 'secret-orders',
   mirror_topic_name: 'secret-orders',
   mirrored: false,
-  conclusion: 'It is not mirrored: an EXCLUDE filter matches it.',
+  conclusion: 'It is not mirrored: an EXCLUDE filter matches the topic.',
   conditions: [
-    { name: 'EXISTS_AT_SOURCE', answer: 'YES', detail: 'The source has it, with 6 partitions.', hint: null },
+    {
+      name: 'EXISTS_AT_SOURCE',
+      answer: 'YES',
+      detail: 'The topic exists at the source, with 6 partitions.',
+      hint: null,
+    },
     {
       name: 'NOT_EXCLUDED_BY_FILTER',
       answer: 'NO',

@@ -7,11 +7,14 @@ const END = { source: 'the source cluster', destination: 'the destination cluste
 const ENDS: readonly OptionRow[] = [
   ...(Object.keys(END) as (keyof typeof END)[]).flatMap(end => [
     { flags: `--${end}-bootstrap-server <host:port,...>`, text: `bootstrap servers of ${END[end]}` },
-    { flags: `--${end}-cluster <id>`, text: `expected id of ${END[end]}; without it the first id seen is pinned` },
+    {
+      flags: `--${end}-cluster <id>`,
+      text: `expected id of ${END[end]} (default: pin the id found at the first connection)`,
+    },
     { flags: `--${end}-api-key <key>`, text: `user of ${END[end]}: SASL_SSL with PLAIN; needs --${end}-api-secret` },
     { flags: `--${end}-api-secret <secret>`, text: `password of that user` },
   ]),
-  { flags: '--local-api-key <key>', text: 'user at this end of the link, for its properties local.*' },
+  { flags: '--local-api-key <key>', text: 'user for this cluster, stored in the local.* properties' },
   { flags: '--local-api-secret <secret>', text: 'password of that user' },
 ]
 
@@ -88,7 +91,7 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     text: 'list the source topics, with the reason if one is not mirrored',
     argument: '<link>',
     completes: ['links'],
-    options: [{ flags: '--not-mirrored', text: 'only those that are not mirrored' }],
+    options: [{ flags: '--not-mirrored', text: 'only topics that are not mirrored' }],
     load: async () => (await import('../commands/link/source-topics.ts')).listSourceTopics,
   },
   {

@@ -8,7 +8,7 @@ const OF_MIRROR = link('the link that the mirror belongs to')
 
 const PATTERN: OptionRow = {
   flags: '--pattern <regex>',
-  text: 'all mirror topics of the link whose whole name matches, instead of names',
+  text: 'select the mirror topics whose whole name matches this regular expression',
 }
 
 const WAIT: OptionRow = {
@@ -56,13 +56,13 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
     argument: '<topic>',
     completes: ['source-topics'],
     options: [
-      link('the link to mirror over'),
+      link('the link to the source cluster'),
       {
         flags: '--source-topic <name>',
-        text: 'name at the source, where the link has a prefix',
+        text: 'name of the source topic, if the link has a prefix',
         completes: 'source-topics',
       },
-      { flags: '--replication-factor <n>', text: "replicas here; without it the cluster's default" },
+      { flags: '--replication-factor <n>', text: "replication factor (default: the cluster's default)" },
       config('overrides for topic configs that the link does not sync'),
     ],
     examples: ['mirror create orders --link west'],
@@ -72,7 +72,7 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
     path: 'mirror list',
     text: 'list mirror topics',
     options: [
-      maybeLink('only those of one link'),
+      maybeLink('only mirrors of this link'),
       {
         flags: '--mirror-status <status>',
         text: 'active, failed, paused, stopped, pending_stopped or another status',
@@ -121,7 +121,7 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
   ...mirrorActionNames.map(actionCommand),
   {
     path: 'mirror history',
-    text: 'the last state changes and incidents of a mirror topic with their reasons, the newest first',
+    text: 'show the recent state changes and incidents of a mirror topic, newest first',
     argument: '<topic>',
     completes: ['mirrors'],
     options: [OF_MIRROR],

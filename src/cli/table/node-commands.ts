@@ -14,7 +14,7 @@ export const NODE_COMMANDS: readonly CommandRow[] = [
     argument: '<node-id>',
     options: [
       DRY_RUN,
-      { flags: '--resume', text: 'let a drained node have new mirrors again; nothing is moved back' },
+      { flags: '--resume', text: 'allow new mirrors on a drained node; partitions are not moved back' },
       FORCE,
     ],
     load: async () => (await import('../commands/node/drain.ts')).drainNode,
@@ -45,7 +45,7 @@ export const NODE_COMMANDS: readonly CommandRow[] = [
   },
   {
     path: 'completion',
-    text: 'print the completion script of a shell, which completes names that the node knows, too',
+    text: 'print a shell completion script, which also completes link and topic names',
     argument: '<shell>',
     completes: [['bash', 'zsh', 'fish']],
     examples: ['completion bash > ~/.local/share/bash-completion/completions/lockstep'],

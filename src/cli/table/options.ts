@@ -23,7 +23,7 @@ export const CONFIG_FILE: OptionRow = {
 
 export const RESET: OptionRow = {
   flags: '--reset <name>',
-  text: 'set a property back to its default; repeatable',
+  text: 'reset a property to its default; repeatable',
   repeatable: true,
 }
 

@@ -13,7 +13,7 @@ export const TOPIC_COMMANDS: readonly CommandRow[] = [
     text: 'show one topic: partitions, and configs that are not defaults',
     argument: '<topic>',
     completes: ['topics'],
-    options: [{ flags: '--all-configs', text: 'show defaults, too' }],
+    options: [{ flags: '--all-configs', text: 'include default values' }],
     load: async () => (await import('../commands/topic/describe.ts')).describeTopic,
   },
   {
@@ -21,8 +21,8 @@ export const TOPIC_COMMANDS: readonly CommandRow[] = [
     text: 'create an ordinary topic',
     argument: '<topic>',
     options: [
-      { flags: '--partitions <n>', text: "number of partitions; without it the cluster's default" },
-      { flags: '--replication-factor <n>', text: "replicas; without it the cluster's default" },
+      { flags: '--partitions <n>', text: "number of partitions (default: the cluster's default)" },
+      { flags: '--replication-factor <n>', text: "replication factor (default: the cluster's default)" },
       config('topic configs'),
     ],
     examples: ['topic create orders --partitions 6'],

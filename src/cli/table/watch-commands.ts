@@ -22,10 +22,13 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
     completes: ['mirrors'],
     options: [
       link('the link that the mirrors belong to'),
-      { flags: '--pattern <regex>', text: 'all mirror topics of the link whose whole name matches, instead of names' },
+      { flags: '--pattern <regex>', text: 'select the mirror topics whose whole name matches this regular expression' },
       { flags: '--partition <n>', text: 'only this partition of each topic; repeatable', repeatable: true },
-      { flags: '--from-offset <offset>', text: 'first offset to compare (default: the first that both ends have)' },
-      { flags: '--to-offset <offset>', text: 'where to end, exclusive (default: what both ends have now)' },
+      {
+        flags: '--from-offset <offset>',
+        text: 'first offset to compare (default: the first that source and mirror both have)',
+      },
+      { flags: '--to-offset <offset>', text: 'end offset, exclusive (default: the lower of the two end offsets)' },
       { flags: '--max-bytes-per-second <n>', text: 'maximum rate at which the source is read' },
     ],
     examples: ['verify orders --link west', 'verify --pattern ".*" --link west -o json'],
@@ -45,7 +48,7 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
   },
   {
     path: 'top',
-    text: 'a live table of lags and rates; on a terminal with keys (press ?)',
+    text: 'show live lag and throughput (press ? for keys)',
     options: [
       maybeLink('only mirrors of one link'),
       {
@@ -55,7 +58,7 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
       },
       { flags: '--partitions', text: 'a row for each partition' },
       { flags: '--interval <time>', text: 'poll interval (500ms, 5s; default 1s)' },
-      { flags: '--once', text: 'print the table once and end' },
+      { flags: '--once', text: 'print the table once and exit' },
     ],
     load: async () => (await import('../commands/top.ts')).showTop,
   },

@@ -55,28 +55,31 @@ test('a cluster whose features and listeners we have takes us, in a rack of anot
 })
 
 test('a rack of our own is refused: it would draw replicas of every topic', () => {
-  match(joiningProblems(cluster(broker(1)), { ...node, rack: 'mirrors' }).join(), /broker.rack mirrors is no other/)
+  match(
+    joiningProblems(cluster(broker(1)), { ...node, rack: 'mirrors' }).join(),
+    /no other broker has broker.rack mirrors/,
+  )
 })
 
 test('a feature that is unknown here, or at a level above ours, is refused', () => {
   const image = { ...cluster(broker(1)), features: new Map([['new.version', 1]]) }
-  match(joiningProblems(image, node).join(), /new.version at level 1, and this version of Lockstep supports 0 to 0/)
+  match(joiningProblems(image, node).join(), /new.version at level 1, but this version of Lockstep supports 0 to 0/)
 })
 
 test('a node id that a controller or a live broker has is refused, that of our own last life is not', () => {
   const taken = cluster(broker(1), broker(1001))
-  match(joiningProblems(taken, node).join(), /node.id 1001 is registered by another process/)
+  match(joiningProblems(taken, node).join(), /node.id 1001 is registered by another running process/)
   deepStrictEqual(joiningProblems(cluster(broker(1), broker(1001, { fenced: true })), node), [])
   deepStrictEqual(joiningProblems(cluster(broker(1), broker(1001, { incarnationId: node.incarnationId })), node), [])
   const controllers = new Map([
     [1001, { id: 1001, incarnationId: randomUuid(), listeners: new Map(), features: new Map() }],
   ])
-  match(joiningProblems({ ...cluster(broker(1)), controllers }, node).join(), /is that of a controller/)
+  match(joiningProblems({ ...cluster(broker(1)), controllers }, node).join(), /belongs to a controller/)
 })
 
 test('without a listener that all brokers have, followers would not find us', () => {
   match(
     joiningProblems(cluster(broker(1)), { ...node, listeners: [endpoint('PLAINTEXT')] }).join(),
-    /the other brokers listen as INTERNAL, and this node as PLAINTEXT/,
+    /the other brokers have the listeners INTERNAL, but this node has PLAINTEXT/,
   )
 })

@@ -60,7 +60,7 @@ function featureProblems(image: MetadataImage): string[] {
   return [...image.features].flatMap(([name, level]) => {
     const { min, max } = joinedFeatures.get(name) ?? UNKNOWN_FEATURE
     if (level >= min && level <= max) return []
-    return `the cluster has ${name} at level ${level}, and this version of Lockstep supports ${min} to ${max}: use a version of Lockstep for that Kafka`
+    return `the cluster has ${name} at level ${level}, but this version of Lockstep supports ${min} to ${max}: use a Lockstep version that supports this Kafka version`
   })
 }
 
@@ -69,11 +69,11 @@ function identityProblems(
   { nodeId, incarnationId }: Pick<JoiningBroker, 'nodeId' | 'incarnationId'>,
 ): string[] {
   const problems: string[] = []
-  if (image.controllers.has(nodeId)) problems.push(`node.id ${nodeId} is that of a controller: choose one of its own`)
+  if (image.controllers.has(nodeId)) problems.push(`node.id ${nodeId} belongs to a controller: choose a unique id`)
   const present = image.brokers.get(nodeId)
   if (present && !present.fenced && present.incarnationId !== incarnationId)
     problems.push(
-      `node.id ${nodeId} is registered by another process that is alive: choose one of its own, or wait for its session to end if it was this node`,
+      `node.id ${nodeId} is registered by another running process: choose a unique id or, if this node just restarted, wait for its old session to expire`,
     )
   return problems
 }
@@ -88,7 +88,7 @@ function placeProblems(
   const racks = new Set(others.map(broker => broker.rack))
   if (rack !== null && !racks.has(rack))
     problems.push(
-      `broker.rack ${rack} is no other broker's: Kafka would place replicas of all topics here. Use ${[...racks].map(name => name ?? '(none)').join(' or ')}`,
+      `no other broker has broker.rack ${rack}, so Kafka would place replicas of all topics on this node. Use ${[...racks].map(name => name ?? '(none)').join(' or ')}`,
     )
   const shared = [...(others[0]?.listeners.keys() ?? [])].filter(name =>
     others.every(broker => broker.listeners.has(name)),
@@ -96,7 +96,7 @@ function placeProblems(
   const names = listeners.map(({ name }) => name)
   if (!shared.some(name => names.includes(name)))
     problems.push(
-      `the other brokers listen as ${shared.join(', ')}, and this node as ${names.join(', ')}: followers look for the listener inter.broker.listener.name here`,
+      `the other brokers have the listeners ${shared.join(', ')}, but this node has ${names.join(', ')}: add the listener named by their inter.broker.listener.name`,
     )
   return problems
 }
@@ -138,14 +138,14 @@ export async function registerOnce(
   if (PASSING.has(response.errorCode)) return undefined
   throw joinedError('REGISTRATION_REFUSED', {
     error: errorName(response.errorCode),
-    why: REASONS[response.errorCode] ?? 'the controller gives no reason',
+    why: REASONS[response.errorCode] ?? 'the controller returned no reason',
   })
 }
 
 const REASONS: Readonly<Record<number, string>> = {
-  [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'it has another cluster id',
+  [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'the cluster id does not match',
   [ErrorCode.UNSUPPORTED_VERSION]:
     'this version of Lockstep does not support a feature at the level that the cluster has finalized',
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]: missingRight({ operation: 'CLUSTER_ACTION', resource: 'CLUSTER' }),
-  [ErrorCode.INVALID_REGISTRATION]: 'the directory id belongs to another broker, or the registration lacks something',
+  [ErrorCode.INVALID_REGISTRATION]: 'the directory id belongs to another broker, or the registration is incomplete',
 }

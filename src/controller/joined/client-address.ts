@@ -4,7 +4,7 @@ import { aclHost } from '../../metadata/acl-host.ts'
 
 /** 4 or 16 bytes; an IPv4 address inside IPv6, as sockets tell it, is 4. Throws RangeError. */
 export function clientAddressBytes(address: string): Buffer {
-  if (isIP(address) === 0) throw new RangeError(`"${address}" is no IP address`)
+  if (isIP(address) === 0) throw new RangeError(`"${address}" is not an IP address`)
   const [host = ''] = aclHost(address).split('%')
   if (isIPv4(host)) return Buffer.from(host.split('.').map(Number))
   const bytes = Buffer.alloc(16)

@@ -241,7 +241,7 @@ export class ClusterMembership {
     if (report.kind !== 'answered' || report.brokerEpoch !== this.#brokerEpoch) return
     if (report.hung && !(before?.kind === 'answered' && before.hung)) {
       this.stallsTotal++
-      logger.warn('the main thread stood still, and this node asked to be fenced')
+      logger.warn('this node requested fencing because its main thread was blocked')
     }
     if (report.fenced && this.#resigning) {
       this.#resigning = false
@@ -258,7 +258,7 @@ export class ClusterMembership {
     this.#heartbeats.memory.brokerEpoch = -1n
     void this.join(this.#listeners).catch(error => {
       if (this.#closing.signal.aborted) return
-      this.#options.logger.error('this node is no broker of the cluster any more', { reason: messageOf(error) })
+      this.#options.logger.error('this node is no longer registered as a broker', { reason: messageOf(error) })
       const delay = error instanceof OperationalError && !error.retriable ? 60_000 : this.#options.backoff.nextMs()
       void sleep(this.#options.clock, delay, this.#closing.signal).then(() => {
         if (!this.#closing.signal.aborted) this.#again()
@@ -278,5 +278,5 @@ export class ClusterMembership {
 const duplicateRegistration = (): OperationalError =>
   joinedError('REGISTRATION_REFUSED', {
     error: 'DUPLICATE_BROKER_REGISTRATION',
-    why: 'another process is registered under this node.id and alive',
+    why: 'another running process is registered with this node.id',
   })

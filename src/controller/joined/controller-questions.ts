@@ -95,7 +95,7 @@ export class ControllerQuestions {
       const { response } = await leader.connection.send(api, value as Q, { timeoutMs: timeoutMs + waitMs })
       if (!codes(response).includes(ErrorCode.NOT_CONTROLLER)) return { response, epoch: leader.epoch }
       active.lost(leader)
-      return joinedError('CONTROLLER_UNREACHABLE', { tried: ['the controller that was asked is not the active one'] })
+      return joinedError('CONTROLLER_UNREACHABLE', { tried: ['the controller is not the active controller'] })
     } catch (error) {
       if (error instanceof ConnectionError && error.kind === 'unsupported-version') throw error
       active.lost(leader)

@@ -36,7 +36,7 @@ export class DirectoryAssignments implements ImageSubscriber {
   constructor(options: DirectoryAssignmentsOptions) {
     this.#o = options
     const failed = (error: unknown) =>
-      options.logger.warn('the controller could not be told where our replicas are', { reason: messageOf(error) })
+      options.logger.warn('could not send directory assignments to the controller', { reason: messageOf(error) })
     this.#loop = new LookLoop({ clock: options.clock, look: () => this.#look(), failed })
   }
 
@@ -72,8 +72,8 @@ export class DirectoryAssignments implements ImageSubscriber {
     )
     const refused = [response.errorCode, ...codes].find(code => code !== ErrorCode.NONE)
     const partitions = topics.reduce((sum, topic) => sum + topic.partitions.length, 0)
-    if (refused === undefined) logger.info('told the controller where our replicas are', { directoryId, partitions })
-    else logger.warn('the controller refused to note where our replicas are', { error: errorName(refused), partitions })
+    if (refused === undefined) logger.info('sent directory assignments to the controller', { directoryId, partitions })
+    else logger.warn('the controller rejected directory assignments', { error: errorName(refused), partitions })
     return false
   }
 

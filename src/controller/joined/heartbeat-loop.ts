@@ -112,7 +112,7 @@ export class HeartbeatLoop {
         return { kind: 'answered', brokerEpoch: Number(brokerEpoch), fenced, caughtUp, shouldShutDown, hung }
       if (errorCode === ErrorCode.NOT_CONTROLLER) {
         active.lost(leader)
-        return { kind: 'unreachable', reason: 'the controller that was asked is not the active one' }
+        return { kind: 'unreachable', reason: 'the controller is not the active controller' }
       }
       if (STALE.has(errorCode)) return { kind: 'stale', brokerEpoch: Number(brokerEpoch) }
       return { kind: 'refused', error: errorName(errorCode) }

@@ -82,7 +82,7 @@ export class HeartbeatThread {
     worker.once('exit', () => {
       resolve()
       if (this.#closing) return
-      report({ kind: 'unreachable', reason: 'the heartbeat thread ended' })
+      report({ kind: 'unreachable', reason: 'the heartbeat thread exited' })
       this.#restarting = clock.after(RESTART_MS, () => {
         const next = this.#start()
         this.#worker = next.worker

@@ -96,7 +96,7 @@ test('a lost answer to what must not be done twice is told as unknown', async t 
   })
   await rejects(
     controller.createTopics([mirror], { validateOnly: false }),
-    /not known whether the controller carried out/,
+    /the outcome of the \w+ request to the controller is unknown/,
   )
 })
 

@@ -9,7 +9,7 @@ export const joinedErrors = {
     kafka: 'NOT_CONTROLLER',
     retriable: true,
     message: (detail: { tried: readonly string[] }) =>
-      `no active controller was found: ${detail.tried.length === 0 ? 'there is no address to ask' : detail.tried.join('; ')}`,
+      `no active controller was found: ${detail.tried.length === 0 ? 'no controller address is known' : detail.tried.join('; ')}`,
     hint: () =>
       'controller.quorum.bootstrap.servers must name controller listeners of the cluster that this node can reach',
   },
@@ -19,8 +19,8 @@ export const joinedErrors = {
     kafka: 'INCONSISTENT_CLUSTER_ID',
     retriable: false,
     message: (detail: { address: string; clusterId: string }) =>
-      `the controller at ${detail.address} belongs to another cluster than ${detail.clusterId}`,
-    hint: () => 'correct cluster.id or the addresses; a data directory belongs to the cluster that it was made for',
+      `the controller at ${detail.address} does not belong to cluster ${detail.clusterId}`,
+    hint: () => 'correct cluster.id or the controller addresses; a data directory cannot be reused for another cluster',
   },
   CONTROLLER_REFUSED: {
     status: 503,
@@ -28,7 +28,7 @@ export const joinedErrors = {
     kafka: 'CLUSTER_AUTHORIZATION_FAILED',
     retriable: false,
     message: (detail: { address: string; api: string; error: string }) =>
-      `the controller at ${detail.address} refuses ${detail.api} with ${detail.error}`,
+      `${detail.address} rejected the controller request ${detail.api} with ${detail.error}`,
     hint: (detail: { api: string; error: string }) =>
       detail.error === 'CLUSTER_AUTHORIZATION_FAILED'
         ? missingRight({
@@ -43,14 +43,14 @@ export const joinedErrors = {
     kafka: 'REQUEST_TIMED_OUT',
     retriable: true,
     message: (detail: { api: string; reason: string }) =>
-      `it is not known whether the controller carried out ${detail.api}: ${detail.reason}`,
+      `the outcome of the ${detail.api} request to the controller is unknown: ${detail.reason}`,
   },
   METADATA_REFUSED: {
     status: 500,
     restCode: 500,
     kafka: 'UNKNOWN_SERVER_ERROR',
     retriable: false,
-    message: (detail: { reason: string }) => `the cluster's metadata cannot be followed: ${detail.reason}`,
+    message: (detail: { reason: string }) => `cannot apply the cluster metadata: ${detail.reason}`,
     hint: () => 'if the cluster was upgraded, upgrade this node',
   },
   REGISTRATION_REFUSED: {
@@ -59,14 +59,14 @@ export const joinedErrors = {
     kafka: 'INVALID_REGISTRATION',
     retriable: false,
     message: (detail: { error: string; why: string }) =>
-      `the cluster refuses this node as a broker (${detail.error}): ${detail.why}`,
+      `the controller rejected the broker registration (${detail.error}): ${detail.why}`,
   },
   NOT_WHEN_JOINED: {
     status: 409,
     restCode: 40902,
     kafka: 'INVALID_REQUEST',
     retriable: false,
-    message: (detail: { what: string }) => `${detail.what} is not possible in a cluster that this node has joined`,
+    message: (detail: { what: string }) => `${detail.what} is not supported in joined mode`,
   },
   MOVE_REFUSED: {
     status: 409,
@@ -80,8 +80,8 @@ export const joinedErrors = {
     restCode: 40002,
     kafka: 'INVALID_REQUEST',
     retriable: false,
-    message: (detail: { node: number }) => `node ${detail.node} is alive: it would register again at once`,
-    hint: () => 'stop it first; the cluster takes note when its session ends, at the latest',
+    message: (detail: { node: number }) => `node ${detail.node} is running and would register again immediately`,
+    hint: () => 'stop the node and wait until the controller has fenced it',
   },
   NODE_HOLDS_PARTITIONS: {
     status: 400,
@@ -89,7 +89,7 @@ export const joinedErrors = {
     kafka: 'INVALID_REQUEST',
     retriable: false,
     message: (detail: { node: number; count: number; example: string }) =>
-      `node ${detail.node} still holds ${detail.count} partitions, such as ${detail.example}: without it they would stay under-replicated`,
+      `node ${detail.node} still hosts ${detail.count} partitions, such as ${detail.example}, which would stay under-replicated`,
     hint: (detail: { node: number }) => `move them away with \`lockstep node drain ${detail.node}\``,
   },
   NOT_REGISTERED: {
@@ -97,14 +97,14 @@ export const joinedErrors = {
     restCode: 50003,
     kafka: 'STALE_BROKER_EPOCH',
     retriable: true,
-    message: () => 'this node is not registered with the cluster at present',
+    message: () => 'this node is not registered with the cluster',
   },
   CONTROLLER_CLOSED: {
     status: 503,
     restCode: 50003,
     kafka: 'NOT_CONTROLLER',
     retriable: true,
-    message: () => 'this node is shutting down and takes no more changes of metadata',
+    message: () => 'this node is shutting down and accepts no metadata changes',
   },
 }
 

@@ -51,7 +51,7 @@ export async function checkJoining(
         .map(({ id }) => id)
         .sort((a, b) => a - b)
         .join(', ')}) and ${image.topics.size} topics, at metadata.version ${level}`,
-      `this node would register as broker ${node.nodeId} in the rack ${rackFor(image, node) ?? '(none)'}`,
+      `this node would register as broker ${node.nodeId} in rack ${rackFor(image, node) ?? '(none)'}`,
     ],
     warnings: [...rights.warnings, ...versionWarnings(level), ...placementWarnings(image, level)],
     problems: [...rights.problems, ...versionProblems(level), ...joiningProblems(image, node)],
@@ -70,7 +70,7 @@ async function rightsIn(
   if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     return { clusterId: undefined, warnings: [], problems: [missingRight({ operation: 'ALTER', resource: 'CLUSTER' })] }
   if (errorCode !== ErrorCode.NONE)
-    return { clusterId: undefined, warnings: [`rights could not be asked for: ${errorName(errorCode)}`], problems: [] }
+    return { clusterId: undefined, warnings: [`could not check permissions: ${errorName(errorCode)}`], problems: [] }
   // No bit at all: our rights could not be told, which needs DESCRIBE.
   const told = bits > 0
   const lacks = (operation: AclOperationName) => told && (bits & (1 << AclOperation[operation])) === 0
@@ -78,10 +78,9 @@ async function rightsIn(
     clusterId,
     problems: NEEDED.filter(lacks).map(operation => missingRight({ operation, resource: 'CLUSTER' })),
     warnings: [
-      ...(told ? [] : ['DESCRIBE on the cluster is missing, so that other rights could not be checked']),
+      ...(told ? [] : ['DESCRIBE on the cluster is missing, so other permissions could not be checked']),
       ...USEFUL.filter(lacks).map(
-        operation =>
-          `without ${operation} on the cluster, ACLs of single topics and groups have to grant what links do`,
+        operation => `without ${operation} on the cluster, links need ACLs on the individual topics and groups`,
       ),
     ],
   }
@@ -94,13 +93,13 @@ function versionProblems(level: number): string[] {
 
 const versionWarnings = (level: number): string[] =>
   level >= DIRECTORIES_LEVEL && level < TRIED_LEVEL
-    ? [`metadata.version ${level} is below ${TRIED_LEVEL} (Kafka 3.9), the oldest that was tried`]
+    ? [`metadata.version ${level} is below ${TRIED_LEVEL} (Kafka 3.9), the oldest tested version`]
     : []
 
 function placementWarnings(image: MetadataImage, level: number): string[] {
   const missing = INTERNAL_TOPICS.filter(name => !image.topicIds.has(name))
   if (level >= CORDON_LEVEL || missing.length === 0) return []
   return [
-    `below metadata.version ${CORDON_LEVEL} (Kafka 4.3) Kafka places new replicas here too, until they are moved away; create ${missing.join(', ')} before this node joins`,
+    `below metadata.version ${CORDON_LEVEL} (Kafka 4.3), Kafka also places new replicas on this node until Lockstep moves them; create ${missing.join(', ')} before this node joins`,
   ]
 }

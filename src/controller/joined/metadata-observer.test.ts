@@ -117,7 +117,7 @@ test('a record of an unknown type is skipped, one of a newer version ends the fo
   await rejects(async () => {
     while (failures.length === 0) await observer.reached()
     await observer.reached()
-  }, /type 12 in version 9/)
+  }, /type 12 with unsupported version 9/)
   strictEqual(failures.length, 1)
 })
 
@@ -125,14 +125,14 @@ test('a cluster above the metadata.version that this node knows is not followed'
   const quorum = await startQuorum(t)
   quorum.append([feature('metadata.version', 99)])
   const { observer } = observe(t, quorum)
-  await rejects(observer.reached(), /metadata.version 99; this node understands 7 to/)
+  await rejects(observer.reached(), /metadata.version 99; this node supports 7 to/)
   match(observer.failure?.hint ?? '', /upgrade this node/)
 })
 
 test('another cluster is refused', async t => {
   const quorum = await startQuorum(t)
   const { observer } = observe(t, quorum, 'another-cluster-id-abc')
-  await rejects(observer.reached(), /belongs to another cluster/)
+  await rejects(observer.reached(), /does not belong to cluster/)
 })
 
 test('whoever waits for the image waits until what was committed before is in it', async t => {

@@ -108,7 +108,7 @@ export class MetadataObserver {
       } catch (error) {
         if (signal.aborted) return
         if (isHopeless(error)) return this.#fail(joinedError('METADATA_REFUSED', { reason: messageOf(error) }, error))
-        logger.warn('the metadata log cannot be followed at present', { reason: messageOf(error) })
+        logger.warn('cannot fetch the metadata log', { reason: messageOf(error) })
       }
       if (!signal.aborted) await sleep(clock, backoff.nextMs(), signal)
     }
@@ -151,13 +151,12 @@ export class MetadataObserver {
       case 'refused':
         throw new ConnectionError(
           'protocol',
-          `${placeText(leader.place)} answers Fetch with ${errorName(answer.errorCode)}`,
+          `Fetch from ${placeText(leader.place)} failed with ${errorName(answer.errorCode)}`,
         )
       case 'snapshot':
         return await this.#load(answer.id, leader)
       case 'diverging':
-        if (!this.#unapplied.cut(answer))
-          throw new MetadataReplayError('the controllers took back what they had committed')
+        if (!this.#unapplied.cut(answer)) throw new MetadataReplayError('the controllers truncated committed metadata')
         break
       case 'records':
         this.#unapplied.add(answer.bytes)
@@ -179,7 +178,7 @@ export class MetadataObserver {
   async #load(id: { readonly offset: number; readonly epoch: number }, leader: QuorumLeader): Promise<void> {
     const { nodeId: replicaId, directoryId, clusterId, timeoutMs, logger } = this.#options
     if (id.offset < this.#unapplied.applied.offset)
-      throw new ConnectionError('protocol', `a snapshot up to ${id.offset} was offered, which we are past`)
+      throw new ConnectionError('protocol', `the controller offered an outdated snapshot at offset ${id.offset}`)
     const question = { replicaId, directoryId, clusterId, leaderEpoch: leader.epoch, id }
     const snapshot = await downloadSnapshot(leader.connection, question, { timeoutMs, signal: this.#closing.signal })
     await this.#publish(() => this.#loop.reload(snapshot, id))
@@ -197,7 +196,7 @@ export class MetadataObserver {
     const level = this.image.features.get('metadata.version')
     if (level !== undefined && (level < METADATA_VERSION_MIN || level > METADATA_VERSION_JOINED_MAX))
       throw new MetadataReplayError(
-        `the cluster is at metadata.version ${level}; this node understands ${METADATA_VERSION_MIN} to ${METADATA_VERSION_JOINED_MAX}`,
+        `the cluster is at metadata.version ${level}; this node supports ${METADATA_VERSION_MIN} to ${METADATA_VERSION_JOINED_MAX}`,
       )
   }
 

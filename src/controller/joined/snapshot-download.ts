@@ -40,9 +40,10 @@ export async function downloadSnapshot(
   while (position < size) {
     const piece = await nextPiece(connection, { ...question, position }, options)
     if (piece.position !== position)
-      throw new SnapshotUnavailable(`a piece at ${piece.position} instead of ${position}`)
-    if (piece.size > SNAPSHOT_BYTES_MAX) throw new SnapshotUnavailable(`it has ${piece.size} bytes, which is too much`)
-    if (piece.bytes.length === 0 && piece.size > position) throw new SnapshotUnavailable('an empty piece')
+      throw new SnapshotUnavailable(`received a chunk at position ${piece.position} instead of ${position}`)
+    if (piece.size > SNAPSHOT_BYTES_MAX)
+      throw new SnapshotUnavailable(`its size of ${piece.size} bytes exceeds the limit`)
+    if (piece.bytes.length === 0 && piece.size > position) throw new SnapshotUnavailable('received an empty chunk')
     size = piece.size
     position += piece.bytes.length
     pieces.push(Buffer.from(piece.bytes))

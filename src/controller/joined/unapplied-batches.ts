@@ -53,7 +53,7 @@ export class UnappliedBatches {
     for (const header of batchesIn(answer)) {
       verifyBatch(answer, header)
       if (header.baseOffset !== this.end.offset)
-        throw new MetadataGap(`a batch at offset ${header.baseOffset} came where ${this.end.offset} was asked for`)
+        throw new MetadataGap(`received a batch at offset ${header.baseOffset} instead of ${this.end.offset}`)
       this.#hold(Buffer.from(bytesOfBatch(answer, header)), header)
     }
   }

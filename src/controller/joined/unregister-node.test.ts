@@ -47,7 +47,7 @@ test('a node that is alive, or holds partitions, stays', async () => {
   const alive = controllerOf(imageWith({ fenced: false, holds: false }))
   await rejects(unregisterNode(alive.controller, NODE), { code: 'NODE_ALIVE' })
   const holding = controllerOf(imageWith({ fenced: true, holds: true }))
-  await rejects(unregisterNode(holding.controller, NODE), /still holds 1 partitions, such as orders-1/)
+  await rejects(unregisterNode(holding.controller, NODE), /still hosts 1 partitions, such as orders-1/)
   deepStrictEqual([alive.asked, holding.asked], [[], []])
 })
 
@@ -57,5 +57,8 @@ test('one that is gone and empty is removed, or the refusal of the cluster is to
   await unregisterNode(controller, NODE)
   deepStrictEqual(asked, [NODE])
   const refused = controllerOf(image, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-  await rejects(unregisterNode(refused.controller, NODE), /refuses UnregisterBroker with CLUSTER_AUTHORIZATION_FAILED/)
+  await rejects(
+    unregisterNode(refused.controller, NODE),
+    /rejected the controller request UnregisterBroker with CLUSTER_AUTHORIZATION_FAILED/,
+  )
 })

@@ -52,9 +52,7 @@ function resourceProblem(image: MetadataImage, { type, name }: ConfigResource): 
     return refused('UNKNOWN_TOPIC_OR_PARTITION', `The topic '${name}' does not exist.`)
   }
   if (type === ConfigResourceType.GROUP || type === ConfigResourceType.CLIENT_METRICS)
-    return name === ''
-      ? refused('INVALID_REQUEST', 'A group or a subscription without a name has no configs.')
-      : undefined
+    return name === '' ? refused('INVALID_REQUEST', 'The group or subscription name must not be empty.') : undefined
   if (type !== ConfigResourceType.BROKER) return refused('INVALID_REQUEST', `Unsupported config resource type ${type}.`)
   if (name === '') return undefined
   if (!/^\d+$/.test(name)) return refused('INVALID_REQUEST', `Invalid broker id "${name}".`)

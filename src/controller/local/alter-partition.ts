@@ -16,7 +16,7 @@ export function alterPartition(
   const twice = repeated(changes.map(keyOf))
   const answer = changes.map(change => {
     const current = partitionOf(image, change.topicId, change.partition)
-    if (twice.has(keyOf(change))) return { ...change, ...refused('INVALID_REQUEST', 'The partition is named twice.') }
+    if (twice.has(keyOf(change))) return { ...change, ...refused('INVALID_REQUEST', 'Duplicate partition.') }
     const error = current ? problemOf(image, { current, change, brokerId }) : unknownPartition(image, change.topicId)
     if (current === undefined || error !== undefined) return { ...change, ...(error ?? accepted) }
     if (sameMembers(current.isr, change.isr)) return { ...change, isr: current.isr, ...accepted }
@@ -48,7 +48,7 @@ function problemOf(
   const unfit = joining.find(id => image.brokers.get(id)?.fenced !== false)
   return unfit === undefined
     ? undefined
-    : refused('INELIGIBLE_REPLICA', `broker ${unfit} is not registered or fenced and cannot join the ISR`)
+    : refused('INELIGIBLE_REPLICA', `broker ${unfit} is unregistered or fenced and cannot join the ISR`)
 }
 
 const sameMembers = (a: readonly number[], b: readonly number[]): boolean =>

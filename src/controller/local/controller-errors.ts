@@ -7,7 +7,7 @@ export const controllerErrors = {
     restCode: 50003,
     kafka: 'NOT_CONTROLLER',
     retriable: true,
-    message: () => 'this node is shutting down and takes no more changes of metadata',
+    message: () => 'this node is shutting down and accepts no metadata changes',
   },
   METADATA_LOG_FAILED: {
     status: 500,
@@ -38,7 +38,7 @@ export const controllerErrors = {
     restCode: 500,
     kafka: 'UNKNOWN_SERVER_ERROR',
     retriable: false,
-    message: () => 'all producer ids are used up',
+    message: () => 'producer ids are exhausted',
   },
 }
 

@@ -34,7 +34,7 @@ export function deleteTopics(
 function resolve(image: MetadataImage, { name, topicId }: TopicToDelete): TopicToDelete & { error?: ApiError } {
   const byId = topicId !== ZERO_UUID
   if (byId && name !== null)
-    return { name, topicId, error: refused('INVALID_REQUEST', 'A topic is named by its name or its id, not by both.') }
+    return { name, topicId, error: refused('INVALID_REQUEST', 'Specify either the topic name or the topic id.') }
   if (byId) {
     const topic = image.topics.get(topicId)
     return topic ? { name: topic.name, topicId } : { name, topicId, error: refused('UNKNOWN_TOPIC_ID', null) }

@@ -80,14 +80,14 @@ function preferredLeader(image: MetadataImage, { state }: Place): number | ApiEr
   if (state.leader === preferred) return notNeeded
   return state.isr.includes(preferred) && isAlive(image, preferred)
     ? preferred
-    : refused('PREFERRED_LEADER_NOT_AVAILABLE', `broker ${preferred} is not in sync or not in service`)
+    : refused('PREFERRED_LEADER_NOT_AVAILABLE', `broker ${preferred} is out of sync or unavailable`)
 }
 
 function uncleanLeader(image: MetadataImage, { state }: Place): number | ApiError {
   if (state.leader >= 0) return notNeeded
   return (
     state.replicas.find(id => isAlive(image, id)) ??
-    refused('ELIGIBLE_LEADERS_NOT_AVAILABLE', 'no broker in service has a replica')
+    refused('ELIGIBLE_LEADERS_NOT_AVAILABLE', 'no available broker has a replica')
   )
 }
 

@@ -76,7 +76,7 @@ function unregisterBroker(image: MetadataImage, brokerId: number, nodeId: number
   if (brokerId === nodeId)
     return {
       records: [],
-      answer: refused('INVALID_REQUEST', `Broker ${brokerId} is this cluster's only node and is in service.`),
+      answer: refused('INVALID_REQUEST', `Broker ${brokerId} is this cluster's only node and is running.`),
     }
   const value = { brokerId, brokerEpoch: BigInt(broker.epoch) }
   return { records: [{ type: MetadataRecordType.UnregisterBroker, version: 0, value }], answer: accepted }

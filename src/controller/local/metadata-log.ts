@@ -80,7 +80,7 @@ export class MetadataLog {
     if (epoch > latestEpoch || (epoch === latestEpoch && offset > logEndOffset)) {
       await this.#log.truncateFullyAndStartAt(offset)
     } else if (logStartOffset > offset) {
-      const reason = `it starts at offset ${logStartOffset}, and there is no whole snapshot of what came before`
+      const reason = `it starts at offset ${logStartOffset}, and no complete snapshot covers the earlier records`
       throw controllerError('METADATA_LOG_UNREADABLE', { directory, reason })
     }
   }

@@ -106,7 +106,7 @@ test('a log whose beginning is gone without a usable snapshot is refused with th
   for (const name of await files(fs, '.checkpoint')) await fs.remove(`${folder}/${name}`)
   await assert.rejects(open(fs), {
     code: 'METADATA_LOG_UNREADABLE',
-    message: /starts at offset \d+, and there is no whole snapshot/,
+    message: /starts at offset \d+, and no complete snapshot/,
   })
 })
 

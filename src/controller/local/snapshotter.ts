@@ -52,7 +52,7 @@ export class Snapshotter {
     const isTime = this.#uncoveredBytes >= bytesBetween || (intervalMs > 0 && nowMs - this.#since >= intervalMs)
     if (!isTime || this.#running || this.#closed || nowMs < this.#notBefore) return
     if (basis === undefined) {
-      this.#logger.warn('no metadata snapshot is written: the log holds records of a newer Kafka')
+      this.#logger.warn('skipping the metadata snapshot: the log contains records of a newer Kafka version')
       this.#notBefore = nowMs + RETRY_DELAY_MS
       return
     }

@@ -32,7 +32,7 @@ export function updateFeatures(
     if (problem !== undefined)
       return {
         records: [],
-        answer: refused('INVALID_UPDATE_VERSION', `No feature was updated, because one cannot be: ${problem}`),
+        answer: refused('INVALID_UPDATE_VERSION', `No feature was updated: ${problem}`),
       }
     if (update.level !== levelOf(image, update.feature)) records.push(...recordsOf(image, update, own))
   }
@@ -53,7 +53,7 @@ function updateProblem(image: MetadataImage, update: FeatureUpdate, nodeId: numb
     return invalid('To lower it, the upgrade type must be a safe or an unsafe downgrade.')
   if (level > current && upgradeType !== 'upgrade') return invalid('A downgrade cannot raise it.')
   if (feature === KRAFT_VERSION && level > current)
-    return invalid('The voters of a standalone node cannot change: name the other features without it.')
+    return invalid('The voters of a standalone node cannot change. Omit this feature.')
   if (feature === ELR_VERSION && level > 0 && levelOf(image, METADATA_VERSION) < METADATA_VERSION_ELR)
     return invalid(`It needs ${METADATA_VERSION} ${METADATA_VERSION_ELR} or higher.`)
   if (feature !== METADATA_VERSION || level >= current || !metadataChangedBetween(level, current)) return undefined

@@ -135,7 +135,7 @@ export class ConsumerMembership {
     timers.cancelGroup(draft.group.id)
     context.groups.remove(draft.group.id)
     context.adopt(classic.group, rebalance)
-    context.logger.info('a consumer group has become a classic one', { group: draft.group.id })
+    context.logger.info('downgraded a consumer group to a classic group', { group: draft.group.id })
   }
 
   /** Would the group without that member be one of the classic protocol only? */
@@ -155,19 +155,19 @@ export class ConsumerMembership {
     const member = group?.members.get(memberId)
     if (!group || !member) return
     const { logger } = this.context
-    logger.info('a member of a consumer group is removed', { group: groupId, member: memberId, reason: reasons[kind] })
+    logger.info('removing a consumer group member', { group: groupId, member: memberId, reason: reasons[kind] })
     try {
       this.fence(group, member)
     } catch (error) {
-      logger.warn('a member of a consumer group stays for now', { group: groupId, error: messageOf(error) })
+      logger.warn('could not remove a consumer group member', { group: groupId, error: messageOf(error) })
       this.timers.start(timer, RETRY_MS)
     }
   }
 }
 
 const reasons: Readonly<Record<MemberTimer['kind'], string>> = {
-  session: 'it was not heard of in time',
-  revocation: 'it did not give up its partitions in time',
-  join: 'it did not join again in time',
-  sync: 'it did not ask for its assignment in time',
+  session: 'its session timed out',
+  revocation: 'it did not revoke its partitions in time',
+  join: 'it did not rejoin in time',
+  sync: 'it did not send SyncGroup in time',
 }

@@ -43,7 +43,7 @@ export function openConsumerGroup(shard: ConsumerMembership, groupId: string, cr
     // Who waits has to join again, and becomes a member of the consumer group then.
     classic.end(ErrorCode.REBALANCE_IN_PROGRESS, shard.nowMs)
     for (const member of draft.group.members.values()) if (member.classic) shard.restartSession(groupId, member)
-    if (!isFree) shard.context.logger.info('a classic group has become a consumer group', { group: groupId })
+    if (!isFree) shard.context.logger.info('upgraded a classic group to a consumer group', { group: groupId })
   }
   return { draft, also: classic ? { before: [groupTombstone(groupId)] } : {}, committed: end }
 }
@@ -52,18 +52,18 @@ export function openConsumerGroup(shard: ConsumerMembership, groupId: string, cr
 function upgraded(shard: ConsumerMembership, classic: ClassicGroup): GroupDraft {
   const { consumer } = shard.context.settings
   const refuse = (reason: string) => {
-    shard.context.logger.info('a classic group cannot become a consumer group', { group: classic.id, reason })
+    shard.context.logger.info('cannot upgrade a classic group to a consumer group', { group: classic.id, reason })
     return new CoordinatorError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${classic.id} is not a consumer group.`)
   }
   if (!consumer.mayUpgrade) throw refuse('group.consumer.migration.policy')
-  if (!classic.isConsumerGroup) throw refuse('its members are no consumers')
+  if (!classic.isConsumerGroup) throw refuse('its members are not consumers')
   if (classic.members.size > consumer.membersMax) throw refuse('group.consumer.max.size')
   const draft = new GroupDraft(new ConsumerGroup(classic.id))
   const targets = new Map<string, Partitions>()
   const owned = new Map<string, Partitions>()
   for (const member of classic.members.values()) {
     const read = readMember(shard, classic, member)
-    if (!read) throw refuse('what its members tell each other cannot be read')
+    if (!read) throw refuse('the subscriptions or assignments of its members cannot be decoded')
     draft.apply({ kind: 'member', memberId: member.id, value: read.description })
     targets.set(member.id, read.assigned)
     owned.set(member.id, read.owned)

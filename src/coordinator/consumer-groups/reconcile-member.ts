@@ -38,7 +38,7 @@ export function reconcileMember(member: ConsumerMember, step: Reconciliation): C
       return next(member, step, member.epoch)
     case 'unknown':
       if (!step.owned || step.owned.size > 0)
-        throw new CoordinatorError(ErrorCode.FENCED_MEMBER_EPOCH, 'the member is in a state of a later version')
+        throw new CoordinatorError(ErrorCode.FENCED_MEMBER_EPOCH, 'the member state was written by a newer version')
       return next(member, step, step.targetEpoch)
   }
 }

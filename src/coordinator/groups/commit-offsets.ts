@@ -99,8 +99,8 @@ function committingGroup(
   const foreign = shard.foreign(groupId)
   if (shard.shares.get(groupId)) throw new CoordinatorError(ErrorCode.GROUP_ID_NOT_FOUND)
   if (foreign && (!foreign.isEmpty || generationId >= 0))
-    throw new CoordinatorError(ErrorCode.UNKNOWN_MEMBER_ID, `${memberId} is no member of ${groupId}`)
-  if (generationId >= 0) throw new CoordinatorError(unknownGroup, `there is no group ${groupId}`)
+    throw new CoordinatorError(ErrorCode.UNKNOWN_MEMBER_ID, `${memberId} is not a member of ${groupId}`)
+  if (generationId >= 0) throw new CoordinatorError(unknownGroup, `group ${groupId} does not exist`)
   return undefined
 }
 

@@ -106,6 +106,6 @@ function leave(shard: ServedShard, group: ClassicGroup, { memberId, groupInstanc
 
 function existing(shard: ServedShard, groupId: string): ClassicGroup {
   const group = shard.state.groups.get(groupId)
-  if (!group) throw new CoordinatorError(ErrorCode.UNKNOWN_MEMBER_ID, `there is no classic group ${groupId}`)
+  if (!group) throw new CoordinatorError(ErrorCode.UNKNOWN_MEMBER_ID, `classic group ${groupId} does not exist`)
   return group
 }

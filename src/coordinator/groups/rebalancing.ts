@@ -74,7 +74,7 @@ export class Rebalancing {
     group.waitForJoin(added, answer)
     // It has no session yet, and a client that went away cannot be told from one that waits.
     this.restartSession(group, added, NEW_MEMBER_TIMEOUT_MS)
-    this.prepareOrComplete(group, `member ${member.id} joins`)
+    this.prepareOrComplete(group, `member ${member.id} joined`)
   }
 
   /** A member joins again, with what it says of itself now. */
@@ -85,7 +85,7 @@ export class Rebalancing {
   ): void {
     this.describe(group, change)
     group.waitForJoin(change.member, answer)
-    this.prepareOrComplete(group, `member ${change.member.id} joins again: ${change.reason ?? 'it does not say why'}`)
+    this.prepareOrComplete(group, `member ${change.member.id} rejoined: ${change.reason ?? 'no reason given'}`)
   }
 
   describe(group: ClassicGroup, { member, to }: { member: GroupMember; to: MemberDescription }): void {
@@ -123,7 +123,7 @@ export class Rebalancing {
     const isInitial = group.state === 'Empty'
     group.transition('PreparingRebalance', this.nowMs)
     const { logger, settings } = this.#context
-    logger.debug('a group rebalances', { group: group.id, generation: group.generation, reason })
+    logger.debug('rebalancing a group', { group: group.id, generation: group.generation, reason })
     if (isInitial) {
       const delayMs = settings.initialRebalanceDelayMs
       this.#delayInitial(group, { delayMs, leftMs: Math.max(group.rebalanceTimeoutMs - delayMs, 0) })
@@ -154,7 +154,7 @@ export class Rebalancing {
     group.beginGeneration(this.nowMs)
     if (group.state === 'Empty') return this.#writeAlone(groupRecord(group, new Map()))
     const { id, generation, members } = group
-    this.#context.logger.debug('a generation of a group begins', { group: id, generation, members: members.size })
+    this.#context.logger.debug('started a new group generation', { group: id, generation, members: members.size })
     for (const member of members.values()) {
       const answer = group.joined(member)
       this.restartSession(group, member)
@@ -230,11 +230,11 @@ export class Rebalancing {
   #sessionExpired(group: ClassicGroup, member: GroupMember): void {
     if (group.members.get(member.id) !== member || member.hasSatisfiedHeartbeat) return
     const { logger } = this.#context
-    logger.info('a member of a group was not heard of in time', { group: group.id, member: member.id })
+    logger.info('the session of a group member timed out', { group: group.id, member: member.id })
     this.remove(group, member)
     if (group.state === 'PreparingRebalance') {
       if (group.allJoined) void this.complete(group)
-    } else void this.prepare(group, `member ${member.id} is gone`)
+    } else void this.prepare(group, `member ${member.id} was removed`)
   }
 
   #syncsExpired(group: ClassicGroup, generation: number): void {
@@ -245,7 +245,7 @@ export class Rebalancing {
       if (member) this.remove(group, member)
     }
     group.pendingSyncs.clear()
-    void this.prepare(group, 'members did not ask for their assignment')
+    void this.prepare(group, 'members did not send SyncGroup')
   }
 
   #endSyncs(group: ClassicGroup): void {

@@ -167,7 +167,8 @@ export class ServedShard {
   #adopt(group: ClassicGroup, rebalance: boolean): void {
     this.state.groups.set(group.id, group)
     this.rebalancing.resume(group)
-    if (rebalance && group.state === 'Stable') void this.rebalancing.prepare(group, 'it was a consumer group until now')
+    if (rebalance && group.state === 'Stable')
+      void this.rebalancing.prepare(group, 'the group was downgraded to the classic protocol')
   }
 
   /** Tombstones of everything that is known of the group. */

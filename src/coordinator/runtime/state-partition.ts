@@ -58,7 +58,7 @@ export class StatePartition<S> {
 
   /** Queues the write synchronously, behind those queued before; see `StatePartitions.write`. */
   write(loaded: Loaded<S>, write: Write): Promise<void> {
-    if (this.#loaded !== loaded) return Promise.reject(notCoordinator(`${this.name} was loaded again`))
+    if (this.#loaded !== loaded) return Promise.reject(notCoordinator(`${this.name} was reloaded`))
     const bytes = batchBytesOf(write.records)
     const refusal = this.refusal(bytes)
     if (refusal) return Promise.reject(refusal)
@@ -85,7 +85,7 @@ export class StatePartition<S> {
   /** Throws the state away and ends; resolves when nothing of it runs any more. */
   async stop(): Promise<void> {
     this.#stopped.abort()
-    this.#discard(notCoordinator(`${this.name} is not led by this node any more`))
+    this.#discard(notCoordinator(`this node no longer leads ${this.name}`))
     await this.#work
   }
 
@@ -101,7 +101,7 @@ export class StatePartition<S> {
       } catch (error) {
         if (signal.aborted) return
         const fields = { partition: this.name, error: messageOf(error) }
-        logger.warn('the state of a coordinator cannot be loaded; trying again', fields)
+        logger.warn('could not load coordinator state; retrying', fields)
       } finally {
         endTurn()
       }
@@ -131,7 +131,7 @@ export class StatePartition<S> {
     this.#loaded = { partition: this.index, state, current: true }
     loaded?.(this.#loaded)
     if (records > 0)
-      logger.info('loaded the state of a coordinator', {
+      logger.info('loaded coordinator state', {
         partition: this.name,
         records,
         ms: Math.round(clock.monotonicMs() - startedMs),
@@ -178,7 +178,7 @@ export class StatePartition<S> {
     if (this.#stopped.signal.aborted) return
     const fields = { partition: this.name, error: messageOf(error) }
     if (error instanceof PartitionUnavailable) logger.info('a coordinator lost its partition', fields)
-    else logger.error('the state of a coordinator cannot be written; loading it again', fields)
+    else logger.error('could not write coordinator state; reloading it', fields)
     this.#discard(reason)
     await this.#loadUntilDone()
   }

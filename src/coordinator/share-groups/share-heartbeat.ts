@@ -144,7 +144,7 @@ function subscribedOf(target: Partitions, { topics }: ShareMember, image: Metada
 const knownMember = (group: ShareGroup, memberId: string): ShareMember | undefined => group.members.get(memberId)
 
 function unknownMember(groupId: string, memberId: string): never {
-  throw new CoordinatorError(ErrorCode.UNKNOWN_MEMBER_ID, `${memberId} is no member of ${groupId}`)
+  throw new CoordinatorError(ErrorCode.UNKNOWN_MEMBER_ID, `${memberId} is not a member of ${groupId}`)
 }
 
 const describedMember = (member: ShareMember, request: ShareHeartbeat): ShareMember => ({
@@ -160,7 +160,7 @@ function checkSize(shard: ShareMembership, { id, members }: ShareGroup, memberId
   if (members.size >= membersMax && !members.has(memberId))
     throw new CoordinatorError(
       ErrorCode.GROUP_MAX_SIZE_REACHED,
-      `share group ${id} has ${membersMax} members, which is the most`,
+      `share group ${id} has reached its limit of ${membersMax} members`,
     )
 }
 
@@ -169,7 +169,7 @@ function checkEpoch({ epoch, previousEpoch }: ShareMember, said: number): void {
   if (said === 0 || said === epoch || (said < epoch && said === previousEpoch)) return
   throw new CoordinatorError(
     ErrorCode.FENCED_MEMBER_EPOCH,
-    `the member is in epoch ${epoch}, not in ${said}: it has to join again, without partitions`,
+    `the member epoch is ${epoch}, not ${said}: the member must release its partitions and rejoin`,
   )
 }
 
@@ -188,5 +188,5 @@ function checkRequest({ groupId, memberId, memberEpoch, rackId, subscribedTopicN
   if (groupId.trim() === '') refuse('the group id is empty')
   if (rackId?.trim() === '') refuse('the rack is empty')
   if (memberEpoch < LEAVE_EPOCH) refuse('the member epoch is below -1')
-  if (memberEpoch === 0 && !subscribedTopicNames?.length) refuse('a member that joins has to subscribe to topics')
+  if (memberEpoch === 0 && !subscribedTopicNames?.length) refuse('a joining member must subscribe to topics')
 }

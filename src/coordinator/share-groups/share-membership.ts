@@ -56,7 +56,7 @@ export class ShareMembership {
     const { isTaken } = this.context
     throw new CoordinatorError(
       ErrorCode.GROUP_ID_NOT_FOUND,
-      isTaken(groupId) ? `${groupId} is no share group` : `there is no group ${groupId}`,
+      isTaken(groupId) ? `${groupId} is not a share group` : `group ${groupId} does not exist`,
     )
   }
 
@@ -119,14 +119,14 @@ export class ShareMembership {
     const group = this.get(groupId)
     if (!group?.members.has(memberId)) return
     const { logger } = this.context
-    logger.info('a member of a share group is removed: it was not heard of in time', {
+    logger.info('removing a share group member whose session timed out', {
       group: groupId,
       member: memberId,
     })
     try {
       this.fence(group, memberId)
     } catch (error) {
-      logger.warn('a member of a share group stays for now', { group: groupId, error: messageOf(error) })
+      logger.warn('could not remove a share group member', { group: groupId, error: messageOf(error) })
       this.#timers.start(timer, RETRY_MS)
     }
   }

@@ -64,13 +64,14 @@ export const stateBatch = ({ firstOffset, lastOffset, deliveryCount }: Run, stat
 /** What is below the start does not matter any more, unless it is all. */
 function spansOf(inFlight: InFlight, { firstOffset, lastOffset, events }: Acknowledgement): Span[] {
   const { startOffset, endOffset } = inFlight
-  if (lastOffset < startOffset) throw refused('the records are not in flight any more')
+  if (lastOffset < startOffset) throw refused('the records are no longer in flight')
   if (lastOffset >= endOffset)
-    throw new CoordinatorError(ErrorCode.INVALID_REQUEST, 'the records are beyond what was fetched')
+    throw new CoordinatorError(ErrorCode.INVALID_REQUEST, 'the records have not been fetched')
   const spans: Span[] = []
   for (let offset = Math.max(firstOffset, startOffset); offset <= lastOffset; offset++) {
     const event = events.length === 1 ? events[0] : events[offset - firstOffset]
-    if (event === undefined) throw new CoordinatorError(ErrorCode.INVALID_REQUEST, 'an offset without a type')
+    if (event === undefined)
+      throw new CoordinatorError(ErrorCode.INVALID_REQUEST, 'an offset has no acknowledgement type')
     if (events.length === 1) return [{ firstOffset: offset, lastOffset, event }]
     const last = spans.at(-1)
     if (last?.event === event) spans[spans.length - 1] = { ...last, lastOffset: offset }
@@ -80,11 +81,11 @@ function spansOf(inFlight: InFlight, { firstOffset, lastOffset, events }: Acknow
 }
 
 function check(inFlight: InFlight, { firstOffset, lastOffset, event }: Span, rules: AcknowledgeRules): void {
-  if (event === 'renew' && !rules.mayRenew) throw refused('the group may not renew locks')
+  if (event === 'renew' && !rules.mayRenew) throw refused('lock renewal is disabled for the group')
   for (const run of inFlight.between(firstOffset, lastOffset)) {
     if (run.state !== 'acquired' || run.memberId !== rules.memberId)
-      throw refused('the member does not hold the records')
-    if (run.pending) throw refused('the records are being changed')
+      throw refused('the member has not acquired the records')
+    if (run.pending) throw refused('a state transition of the records is in progress')
   }
 }
 

@@ -51,7 +51,7 @@ export class ShareWrites {
         await this.now(next)
       } catch (error) {
         const { logger, fields } = this.#log
-        logger.warn('how far a share group is could not be saved', { ...fields, error: messageOf(error) })
+        logger.warn('could not write share partition state', { ...fields, error: messageOf(error) })
       }
     }
     this.#saving = undefined

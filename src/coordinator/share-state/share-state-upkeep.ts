@@ -91,6 +91,6 @@ export class ShareStateUpkeep {
   }
 
   #warn(work: string, error: unknown): void {
-    this.#context.logger.warn('the upkeep of share state failed', { work, error: messageOf(error) })
+    this.#context.logger.warn('share state maintenance failed', { work, error: messageOf(error) })
   }
 }

@@ -46,7 +46,7 @@ function compile(text: string): RE2JS {
   } catch {
     throw new CoordinatorError(
       ErrorCode.INVALID_REGULAR_EXPRESSION,
-      `The transactional id pattern '${text}' is not a regular expression that can be used.`,
+      `The transactional id pattern '${text}' is not a supported regular expression.`,
     )
   }
 }

@@ -94,7 +94,7 @@ export class TransactionCompletion {
       // The partition has seen a later epoch of the producer: a transaction of this one is not open there any more.
       const isOver = errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
       if (isOver || attempt % ATTEMPTS_PER_WARNING === 0)
-        this.#context.logger.warn('a transaction marker is refused', {
+        this.#context.logger.warn('a transaction marker was rejected', {
           partition: `${partition.topic}-${partition.partition}`,
           producerId: String(end.producerId),
           producerEpoch: end.producerEpoch,
@@ -128,7 +128,7 @@ export class TransactionCompletion {
       try {
         if (await tries(backoff.attempts + 1)) return true
       } catch (error) {
-        this.#context.logger.error('the end of a transaction failed; trying again', { error: messageOf(error) })
+        this.#context.logger.error('could not end a transaction; retrying', { error: messageOf(error) })
       }
       if (loaded.current) await sleep(clock, backoff.nextMs(), signal)
     }

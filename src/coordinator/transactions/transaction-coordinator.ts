@@ -225,7 +225,7 @@ export class TransactionCoordinator {
     const errorCode = await this.#fence(transactionalId, still)
     const fields = { transactionalId, producerId: String(producerId), producerEpoch }
     const { logger } = this.#options
-    if (errorCode === ErrorCode.NONE) logger.info('a transaction was aborted because of its timeout', fields)
+    if (errorCode === ErrorCode.NONE) logger.info('aborted a transaction that timed out', fields)
     else if (errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS)
       logger.warn('a transaction could not be aborted', { ...fields, error: errorName(errorCode) })
   }
@@ -280,7 +280,10 @@ export class TransactionCoordinator {
     try {
       return await this.#options.producerIds.next()
     } catch (cause) {
-      throw new CoordinatorError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, `no producer id: ${messageOf(cause)}`)
+      throw new CoordinatorError(
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        `could not allocate a producer id: ${messageOf(cause)}`,
+      )
     }
   }
 

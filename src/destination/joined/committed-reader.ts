@@ -71,7 +71,7 @@ export class CommittedReader {
     this.#waiting.push(() => reached.abort())
     await sleep(clock, PATIENCE_MS, AbortSignal.any([reached.signal, this.#stopping.signal]))
     if (!reached.signal.aborted)
-      throw new Error(`${topic.name} cannot be read now: ${this.#trouble ?? 'its leader does not answer'}`)
+      throw new Error(`${topic.name} cannot be read now: ${this.#trouble ?? 'its leader is not responding'}`)
   }
 
   /** Nothing is given out any more when it resolves. */
@@ -94,7 +94,8 @@ export class CommittedReader {
         this.#disconnect()
         if (signal.aborted) return
         const trouble = messageOf(error)
-        if (trouble !== this.#trouble) logger.warn('a topic of Lockstep cannot be read', { topic: topic.name, trouble })
+        if (trouble !== this.#trouble)
+          logger.warn('cannot read an internal topic of Lockstep', { topic: topic.name, trouble })
         this.#trouble = trouble
         await sleep(clock, this.#backoff.nextMs(), signal)
       }
@@ -125,7 +126,7 @@ export class CommittedReader {
     } catch (error) {
       if (!hasErrorCode(error, ErrorCode.OFFSET_OUT_OF_RANGE)) throw error
       const begin = await this.#client.logStart(leader, name, 0)
-      if (begin <= position()) throw new Error(`it ends before offset ${position()}, up to which it was read`)
+      if (begin <= position()) throw new Error(`it ends before offset ${position()}, which this node has already read`)
       onGone(begin)
     }
   }

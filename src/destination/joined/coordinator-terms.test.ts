@@ -9,7 +9,7 @@ test('the leader of the state topic in its newest leader epoch is believed, also
   strictEqual(terms.refusal({ nodeId: 1001, term: 4 }), undefined)
   state = { leader: 1001, leaderEpoch: 4 }
   strictEqual(terms.refusal({ nodeId: 1001, term: 4 }), undefined)
-  match(terms.refusal({ nodeId: 1002, term: 4 }) ?? '', /is node 1001's/)
+  match(terms.refusal({ nodeId: 1002, term: 4 }) ?? '', /belongs to node 1001,/)
   strictEqual(terms.refusal({ nodeId: 1002, term: 5 }), undefined)
   match(terms.refusal({ nodeId: 1001, term: 4 }) ?? '', /is over/)
   state = { leader: 1001, leaderEpoch: 7 }

@@ -23,7 +23,8 @@ export class CoordinatorTerms {
     const known = leaderEpoch > this.#newest.term ? { nodeId: leader, term: leaderEpoch } : this.#newest
     const { nodeId, term } = claimed
     if (term < known.term) return `term ${term} of node ${nodeId} is over, this node knows of term ${known.term}`
-    if (term === known.term && nodeId !== known.nodeId) return `term ${term} is node ${known.nodeId}'s, not ${nodeId}'s`
+    if (term === known.term && nodeId !== known.nodeId)
+      return `term ${term} belongs to node ${known.nodeId}, not node ${nodeId}`
     this.#newest = claimed
     return undefined
   }

@@ -66,6 +66,6 @@ test('nothing is begun by a node that does not lead, nor while replicas are move
   })
   const moving = scene()
   Object.assign(moving.placed(), { addingReplicas: [3] })
-  await rejects(moving.begin(), /being moved/)
+  await rejects(moving.begin(), /during a reassignment/)
   deepEqual([led.cluster.commands, moving.cluster.commands], [[], []])
 })

@@ -33,7 +33,7 @@ export class EpochFork {
     const before = this.#placed(topicId, partition)
     if (before.leader !== brokerId) throw new Error(`partition ${partition} is led by ${before.leader} now`)
     if (before.addingReplicas.length > 0 || before.removingReplicas.length > 0)
-      throw new Error(`replicas of partition ${partition} are being moved: nothing is cut meanwhile`)
+      throw new Error(`partition ${partition} cannot be truncated during a reassignment`)
     const topic = this.#nameOf(topicId)
     const standIn = this.#standIn(before)
     const about = { topic, partition }
@@ -42,7 +42,7 @@ export class EpochFork {
     const { leader, leaderEpoch } = this.#placed(topicId, partition)
     if (leader !== brokerId || leaderEpoch <= before.leaderEpoch)
       throw new Error(`partition ${partition} is led by ${leader} in epoch ${leaderEpoch} now`)
-    logger.info('a new leader epoch was begun, so that followers notice a cut', { topic, partition, leaderEpoch })
+    logger.info('started a new leader epoch so that followers detect the truncation', { topic, partition, leaderEpoch })
   }
 
   /** It has everything, and mirrors nothing while it leads. */
@@ -71,7 +71,8 @@ export class EpochFork {
   /** No other broker is in sync. The controller begins an epoch too where a replica is taken away, which will copy everything anew. */
   async #withoutLaggard(about: NamedPartition, { replicas, isr }: PartitionImage): Promise<void> {
     const laggard = replicas.findLast(id => !isr.includes(id))
-    if (laggard === undefined) throw new Error(`partition ${about.partition}: no Kafka broker can lead it for a moment`)
+    if (laggard === undefined)
+      throw new Error(`partition ${about.partition}: no Kafka broker is available as a temporary leader`)
     const kept = replicas.filter(id => id !== laggard)
     try {
       await this.#reassign(about, kept)
@@ -90,7 +91,7 @@ export class EpochFork {
 
   #placed(topicId: Uuid, partition: number): PartitionImage {
     const placed = this.#o.controller.image.topics.get(topicId)?.partitions[partition]
-    if (!placed) throw new Error(`partition ${partition} of topic ${topicId} does not exist here`)
+    if (!placed) throw new Error(`partition ${partition} of topic ${topicId} does not exist on this cluster`)
     return placed
   }
 
@@ -103,5 +104,7 @@ function assertDone(answers: readonly ApiError[], { topic, partition }: NamedPar
   const [answer = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }] = answers
   const { errorCode, errorMessage } = answer
   if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.ELECTION_NOT_NEEDED) return
-  throw new Error(`no new leader epoch for ${topic}-${partition}: ${errorMessage ?? errorName(errorCode)}`)
+  throw new Error(
+    `could not start a new leader epoch for ${topic}-${partition}: ${errorMessage ?? errorName(errorCode)}`,
+  )
 }

@@ -215,7 +215,7 @@ test('a link coordinator that was deposed commits nothing more, not even what it
   await groups.read('g')
   coordinator.set('g', 2)
   const begun = groups.commit('g', [offset])
-  const refused = rejects(begun, /not the link coordinator/)
+  const refused = rejects(begun, /no longer the link coordinator/)
   await new Promise(resolve => setImmediate(resolve))
   strictEqual(commits.length, 1)
   may.write = false

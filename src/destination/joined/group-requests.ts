@@ -82,7 +82,7 @@ export class GroupRequests {
   #write<T extends object>(groupId: string, send: (connection: Connection) => Promise<T>): Promise<T | number> {
     return this.#coordinators.send(groupId, brokerId =>
       this.#lanes.run(brokerId, connection => {
-        if (!this.#options.mayWrite()) throw new NotLinkCoordinator('this node is not the link coordinator any more')
+        if (!this.#options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
         return send(connection)
       }),
     )
@@ -120,7 +120,7 @@ async function alterShareOffsets(
   if (isCoordinatorError(errorCode)) throw new BrokerError('AlterShareGroupOffsets', errorCode)
   if (errorCode === ErrorCode.NON_EMPTY_GROUP) return { kind: 'in-use' }
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
-    return { kind: 'other-type', message: `group '${groupId}' is of another type here` }
+    return { kind: 'other-type', message: `group '${groupId}' has a different type on this cluster` }
   return { kind: 'failed', message: refusalText(errorCode, { groupId, topic }) }
 }
 

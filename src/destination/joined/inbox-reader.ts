@@ -77,7 +77,7 @@ export class InboxReader {
     this.#forgedTold = true
     this.#logger.warn('a proposal was signed with a key that this node does not have', {
       topic: this.#o.topic.name,
-      hint: 'all nodes of a cluster need the same lockstep.secret.key.file, and nobody else the right to write that topic',
+      hint: 'use the same lockstep.secret.key.file on all nodes, and allow only the nodes to write to this topic',
     })
   }
 }

@@ -155,7 +155,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
     if (!this.#isOpen) return
     this.#queue
       .run(() => this.#follow())
-      .catch(error => this.#o.logger.warn('the link state is not followed yet', { error: messageOf(error) }))
+      .catch(error => this.#o.logger.warn('the link state is not loaded yet', { error: messageOf(error) }))
   }
 
   async close(): Promise<void> {

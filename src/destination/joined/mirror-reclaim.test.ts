@@ -42,7 +42,7 @@ test('markers behind the mirrored records are cut, and followers that have them 
   const mirrored = { kind: 'mirror', ledEpochs: new Set([0]) } as const
   const { bench, partition, told, again } = await ledAgain([marker(2), marker(3)], mirrored)
   await again()
-  deepEqual(told, ['cut: 2 markers of others were cut (offsets 2 to 3)'])
+  deepEqual(told, ['cut: truncated 2 foreign transaction markers (offsets 2 to 3)'])
   deepEqual([partition.log.logEndOffset, partition.highWatermark], [2, 2])
   // A follower asks with the epoch of its last batch, and cuts where the largest epoch that both know ends.
   deepEqual(partition.log.endOffsetForEpoch(1), { epoch: 0, endOffset: 2 })
@@ -57,7 +57,7 @@ test('markers are cut when that is durable, so that no cut goes untold', async (
   await rejects(again(), /no coordinator/)
   equal(partition.log.logEndOffset, 3)
   await again()
-  deepEqual(told, ['cut: 1 markers of others were cut (offsets 2 to 2)'])
+  deepEqual(told, ['cut: truncated 1 foreign transaction markers (offsets 2 to 2)'])
   equal(partition.log.logEndOffset, 2)
   await bench.close()
 })

@@ -70,7 +70,7 @@ export class MirrorReclaim {
     mirror: Pick<MirrorPartition, 'truncateTo'>,
     { start, markers }: { readonly start: number; readonly markers: number },
   ): Promise<void> {
-    const reason = `${markers} markers of others were cut (offsets ${start} to ${log.logEndOffset - 1})`
+    const reason = `truncated ${markers} foreign transaction markers (offsets ${start} to ${log.logEndOffset - 1})`
     await this.#o.markersCut(topicId, { partition: index, reason })
     await mirror.truncateTo(start)
   }

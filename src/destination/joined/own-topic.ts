@@ -41,7 +41,8 @@ export class OwnTopic {
     const { name, configs, controller, random } = this.#o
     if (this.topic) return
     const place = placeOwnTopic(controller.image, random)
-    if (!place) throw new Error(`${name} cannot be created: no Lockstep node or no Kafka broker takes replicas now`)
+    if (!place)
+      throw new Error(`${name} cannot be created: it needs a Lockstep node and a Kafka broker that accept replicas`)
     const all = new Map([...configs, ['min.insync.replicas', String(place.minInsyncReplicas)]])
     const topic = { name, partitions: -1, replicationFactor: -1, assignments: new Map([[0, place.replicas]]) }
     const [created] = await controller.createTopics([{ ...topic, configs: all }], { validateOnly: false })

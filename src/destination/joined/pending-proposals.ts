@@ -58,7 +58,7 @@ export class PendingProposals {
         const wanted = pending.missing.get(textOf(key))
         if (wanted === undefined) continue
         if (isSame(wanted, value)) pending.missing.delete(textOf(key))
-        else pending.refusal = new NotLinkCoordinator('another record came first: it has to be decided again')
+        else pending.refusal = new NotLinkCoordinator('the link state changed concurrently; try again')
       }
       if (pending.refusal || pending.missing.size === 0) pending.settled.abort()
     }
@@ -76,7 +76,7 @@ export class PendingProposals {
     const { inbox, sender, signatures, clock } = this.#o
     const { decidedAt, records, settled } = pending
     const value = encodeProposal({ sender, decidedAt, records }, signatures)
-    let trouble = 'the link coordinator does not answer'
+    let trouble = 'the link coordinator is not responding'
     while (!settled.signal.aborted) {
       try {
         await inbox.append([{ key: Buffer.from(String(sender)), value }])

@@ -75,12 +75,15 @@ test('what no coordinator knows of is in neither number, if all would be shown',
   const { aborts, told } = scene([{}, {}])
   deepEqual(await aborts.abort('orders', new Set([7n])), { aborted: 0, ending: 0 })
   told.mayDescribe = false
-  await rejects(aborts.abort('orders', new Set([7n])), /producers 7 are shown by no coordinator/)
+  await rejects(aborts.abort('orders', new Set([7n])), /no coordinator lists the transactions of producers 7:/)
 })
 
 test('nothing is concluded where a coordinator is not there, or refuses', async () => {
   const headless = scene([{}, {}], [[1], [1001]])
-  await rejects(headless.aborts.abort('orders', new Set([7n])), /no coordinator now: partition 1/)
+  await rejects(
+    headless.aborts.abort('orders', new Set([7n])),
+    /partition 1 of __transaction_state has no transaction coordinator/,
+  )
   const { aborts, brokers, told } = scene([{ mine: open(7n) }, {}])
   told.fenced = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
   await rejects(aborts.abort('orders', new Set([7n])), /lacks WRITE on the transactional id mine/)

@@ -76,7 +76,7 @@ export class TransactionAborts {
     const asked = new Set(brokers.map(({ id }) => id))
     const { partitions = [] } = topicByName(image, '__transaction_state') ?? {}
     const lost = partitions.findIndex(({ leader }) => !asked.has(leader))
-    if (lost >= 0) throw new Error(`transactions have no coordinator now: partition ${lost} of __transaction_state`)
+    if (lost >= 0) throw new Error(`partition ${lost} of __transaction_state has no transaction coordinator`)
     const found = await Promise.all(brokers.map(({ id }) => this.#listed(id, producerIds)))
     return found.flat()
   }
@@ -92,11 +92,11 @@ export class TransactionAborts {
   /** What we may not describe is left out of lists, and looks like a transaction that no coordinator knows of. */
   async #assertAllShown(unknown: readonly bigint[]): Promise<void> {
     const [broker] = javaBrokers(this.#o.image()).filter(isActiveBroker)
-    if (!broker) throw new Error('no Kafka broker is there to ask for transactions')
+    if (!broker) throw new Error('no Kafka broker is available to list transactions')
     const [told] = await this.#described(broker.id, probeId)
     if (told?.errorCode !== ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED) return
     throw new Error(
-      `the transactions of producers ${unknown.slice(0, 10).join(', ')} are shown by no coordinator: they end by their time-outs, or with DESCRIBE and WRITE on all transactional ids for this node`,
+      `no coordinator lists the transactions of producers ${unknown.slice(0, 10).join(', ')}: wait until they time out, or grant this node DESCRIBE and WRITE on all transactional ids`,
     )
   }
 

@@ -38,43 +38,43 @@ function checkTopics(checks: CheckList, { names, unreadable, configsError }: Sur
   if (own.length === 0)
     checks.warn(
       'DESCRIBE_TOPICS',
-      'The link sees no topic that could be mirrored at the remote cluster.',
-      'Grant DESCRIBE and READ on the topics that are to be mirrored to the user of the link.',
+      'The link found no topics to mirror on the remote cluster.',
+      "Grant the link's principal DESCRIBE and READ on the source topics.",
     )
-  else checks.passed('DESCRIBE_TOPICS', `The link sees ${own.length} topic(s) that could be mirrored.`)
+  else checks.passed('DESCRIBE_TOPICS', `The link found ${own.length} topic(s) that can be mirrored.`)
   const closed = unreadable.filter(name => !isNeverMirrored(name))
   if (closed.length > 0)
     checks.warn(
       'READ_TOPICS',
       `The link may not read ${closed.length} of the topics that it sees: ${some(closed)}.`,
-      'Grant READ on the topics that are to be mirrored to the user of the link.',
+      "Grant the link's principal READ on the source topics.",
     )
-  else if (own.length > 0)
-    checks.passed('READ_TOPICS', 'As far as the remote cluster tells, the link may read what it sees.')
+  else if (own.length > 0) checks.passed('READ_TOPICS', 'The remote cluster reports no missing READ permissions.')
   if (configsError)
     checks.warn(
       'DESCRIBE_CONFIGS',
-      `Configs of topics cannot be read: ${configsError.message}.`,
-      'Grant DESCRIBE_CONFIGS on the topics that are to be mirrored to the user of the link.',
+      `Topic configs cannot be read: ${configsError.message}.`,
+      "Grant the link's principal DESCRIBE_CONFIGS on the source topics.",
     )
-  else if (names.length > 0) checks.passed('DESCRIBE_CONFIGS', 'The link may read the configs of topics.')
+  else if (names.length > 0) checks.passed('DESCRIBE_CONFIGS', 'The link can read topic configs.')
 }
 
 async function checkStatusTopic(checks: CheckList, topics: SurveyedTopics, { source }: AccessSubject): Promise<void> {
-  const hint = 'Grant DESCRIBE and READ on __lockstep_status to the user of the link: loops of mirrors are found by it.'
+  const hint =
+    "Grant the link's principal DESCRIBE and READ on __lockstep_status, which is used to detect mirror loops."
   if (topics.names.includes(STATUS_TOPIC)) {
     if (topics.unreadable.includes(STATUS_TOPIC))
       checks.warn('STATUS_TOPIC', `The link may not read ${STATUS_TOPIC} of the remote cluster.`, hint)
-    else checks.passed('STATUS_TOPIC', `The link may read ${STATUS_TOPIC} of the remote cluster.`)
+    else checks.passed('STATUS_TOPIC', `The link can read ${STATUS_TOPIC} on the remote cluster.`)
     return
   }
   try {
     await source.describeTopics([STATUS_TOPIC])
-    checks.skipped('STATUS_TOPIC', `The remote cluster has no ${STATUS_TOPIC}: it is not known to mirror anything.`)
+    checks.skipped('STATUS_TOPIC', `The remote cluster has no ${STATUS_TOPIC}, so it has no known mirrors.`)
   } catch (error) {
     checks.warn(
       'STATUS_TOPIC',
-      `Whether the remote cluster has ${STATUS_TOPIC} is not told: ${messageOf(error)}.`,
+      `Could not check whether the remote cluster has ${STATUS_TOPIC}: ${messageOf(error)}.`,
       hint,
     )
   }
@@ -86,12 +86,12 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
     return
   }
   const missing = survey.missingApis.filter(name => groupSyncApis.includes(name))
-  const hint = 'Grant DESCRIBE on the groups, or on the cluster, to the user of the link.'
+  const hint = "Grant the link's principal DESCRIBE on the groups or on the cluster."
   try {
     if (missing.length > 0) throw new SourceError('unsupported-version', `the source lacks ${missing.join(', ')}`)
     const groups = await source.listGroups()
-    if (groups.length > 0) checks.passed('GROUPS', `The link sees ${groups.length} group(s).`)
-    else checks.warn('GROUPS', 'The link sees no groups at the remote cluster.', hint)
+    if (groups.length > 0) checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
+    else checks.warn('GROUPS', 'The link found no groups on the remote cluster.', hint)
   } catch (error) {
     checks.warn('GROUPS', `Groups of the remote cluster cannot be listed: ${messageOf(error)}.`, hint)
   }
@@ -106,10 +106,10 @@ async function checkAcls(checks: CheckList, survey: SourceSurvey, { configs, sou
   try {
     if (missing.length > 0) throw new SourceError('unsupported-version', `the source lacks ${missing.join(', ')}`)
     const there = await source.describeAcls()
-    if (there.kind === 'acls') checks.passed('ACLS', `The link sees ${there.acls.length} ACL(s).`)
+    if (there.kind === 'acls') checks.passed('ACLS', `The link found ${there.acls.length} ACL(s).`)
     else checks.warn('ACLS', 'The remote cluster has no authorizer, so there are no ACLs to sync.')
   } catch (error) {
-    const hint = 'Grant DESCRIBE on the cluster to the user of the link.'
+    const hint = "Grant the link's principal DESCRIBE on the cluster."
     checks.warn('ACLS', `ACLs of the remote cluster cannot be read: ${messageOf(error)}.`, hint)
   }
 }

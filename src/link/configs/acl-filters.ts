@@ -78,6 +78,6 @@ function numberOf(value: unknown, names: Readonly<Record<number, string>>, field
 
 function optionalText(value: unknown, field: string): string | undefined {
   if (value === undefined || value === null) return undefined
-  if (typeof value !== 'string' || value === '') throw new ConfigValueError(`has a ${field} that is no text`)
+  if (typeof value !== 'string' || value === '') throw new ConfigValueError(`has a ${field} that is not a string`)
   return value
 }

@@ -23,7 +23,7 @@ export function parseStartOffsetSpec(text: string): OffsetSpec {
 /** Prefix of mirror names; empty text means none. */
 export function prefixProblem(prefix: string): string | undefined {
   if (prefix.length > 100) return 'must have at most 100 characters'
-  return /^[a-zA-Z0-9._-]*$/.test(prefix) ? undefined : 'may hold only letters, digits, ".", "_" and "-"'
+  return /^[a-zA-Z0-9._-]*$/.test(prefix) ? undefined : 'may contain only letters, digits, ".", "_" and "-"'
 }
 
 /** Topic configs that are never copied, whatever a link lists. */

@@ -80,7 +80,7 @@ function oneFilter(value: unknown, kind: FilterKind): NameFilter {
   const { topicTypes = filterType === 'INCLUDE' ? ['LOCAL_MIRROR'] : ['LOCAL_MIRROR', 'REMOTE_MIRROR'] } = fields
   if (typeof name !== 'string' || name === '') throw new ConfigValueError('has a filter without a name')
   if (!Array.isArray(topicTypes) || topicTypes.length === 0)
-    throw new ConfigValueError('has topicTypes that are no list of LOCAL_MIRROR and REMOTE_MIRROR')
+    throw new ConfigValueError('has topicTypes that is not a list of LOCAL_MIRROR and REMOTE_MIRROR')
   return {
     name,
     patternType: oneOf(patternType, ['LITERAL', 'PREFIXED'], 'patternType'),

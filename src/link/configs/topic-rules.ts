@@ -72,12 +72,12 @@ export function topicNameProblem(name: string): string | undefined {
   if (name === '') return 'is empty'
   if (name === '.' || name === '..') return 'may not be "." or ".."'
   if (name.length > 249) return 'is longer than 249 characters'
-  return /^[a-zA-Z0-9._-]+$/.test(name) ? undefined : 'may hold only letters, digits, ".", "_" and "-"'
+  return /^[a-zA-Z0-9._-]+$/.test(name) ? undefined : 'may contain only letters, digits, ".", "_" and "-"'
 }
 
 /** Why a name cannot be a link's; undefined = it can. "-" alone means "all links" in REST paths. */
 export function linkNameProblem(name: string): string | undefined {
-  return name === '-' ? 'stands for all links' : topicNameProblem(name)
+  return name === '-' ? 'is reserved for selecting all links' : topicNameProblem(name)
 }
 
 /** What a link puts before the names of groups; empty = nothing. */

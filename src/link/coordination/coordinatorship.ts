@@ -102,7 +102,7 @@ export class Coordinatorship {
   #changed(): void {
     if (this.#term !== undefined && !this.isHeld) {
       this.#term = undefined
-      this.#o.logger.warn('this node is not the link coordinator any more')
+      this.#o.logger.warn('this node is no longer the link coordinator')
       this.#o.ended()
     }
     this.#tryInBackground()
@@ -134,7 +134,7 @@ export class Coordinatorship {
     if (reason === undefined) return false
     try {
       if (!(await stateLog.leadership?.handOver?.())) return false
-      logger.warn('another node was asked to be the link coordinator', { reason })
+      logger.warn('requested a handover of the link coordinator role', { reason })
       return true
     } catch (error) {
       logger.warn('the link coordinator role could not be handed over', { error: messageOf(error) })

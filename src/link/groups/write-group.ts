@@ -126,12 +126,12 @@ const withoutMetadata: Outcome = {
 const syncedByPeer: Outcome = {
   state: 'SYNCED_BY_PEER',
   reason:
-    'the other half of the link syncs this group to its mirrors too, and may have written this offset itself; ' +
-    'exclude the group there to have all its offsets back',
+    'the remote side of the link also syncs this group and may have written this offset; exclude the group there ' +
+    'to sync all its offsets back',
 }
 
 function conflict({ offset }: WantedOffset, here: number): Outcome {
-  const value = here === offset ? 'other commit metadata' : `offset ${here}`
+  const value = here === offset ? 'different commit metadata' : `offset ${here}`
   return {
     state: 'CONFLICT',
     reason: `the group has ${value} here, which this link did not write; adopt the group to overwrite it`,

@@ -25,7 +25,7 @@ export function divergenceOf(
   const common = Math.min(ours, endOffset)
   if (common >= logEndOffset) return undefined
   const reason =
-    `the source's epoch ${epoch} ends at offset ${endOffset}, the mirror has data up to ${logEndOffset}` +
-    ` of epoch ${requestedEpoch}; common are the offsets below ${common}`
+    `the source's epoch ${epoch} ends at offset ${endOffset}, but the mirror has data up to ${logEndOffset} in ` +
+    `epoch ${requestedEpoch}; the logs diverge at offset ${common}`
   return { common, reason }
 }

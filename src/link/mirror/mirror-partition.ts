@@ -229,7 +229,7 @@ export class MirrorPartition implements FetchSink {
     if (trouble.fetchOffset !== this.position().offset) return 'continue'
     this.#fetchFrom = 0
     if (latest < logEndOffset)
-      return this.#truncated(`the source ends at offset ${latest}, the mirror has data up to ${logEndOffset}`)
+      return this.#truncated(`the source ends at offset ${latest}, but the mirror has data up to ${logEndOffset}`)
     // In range again: the leader that answered had just changed.
     if (earliest <= logEndOffset) return 'continue'
     if (earliest === latest && !this.#isLastingEmpty(earliest)) return { retryAfterMs: 1000 }

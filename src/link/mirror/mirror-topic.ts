@@ -132,7 +132,7 @@ export class MirrorTopic {
     const { sourceTopic, mirrorTopic: topic } = record
     const report = (reason: string, isFirst: boolean) => {
       const { partition } = figures
-      logger.warn('a mirror partition stands still', { topic, partition, reason })
+      logger.warn('a mirror partition is stalled', { topic, partition, reason })
       if (!isFirst) return incidents.count('stalled')
       this.#incident('stalled', `partition ${partition}: ${reason}`).catch(error =>
         logger.warn('an incident could not be recorded', { topic, partition, error: messageOf(error) }),

@@ -83,12 +83,12 @@ export class PartitionWatch {
     const isFirst = this.#backoff.attempts === 0
     const what = `no progress at offset ${logEnd} while the source ends at ${sourceEnd}`
     const answers = this.#wasAnsweredWithin(this.#o.stallMs)
-      ? 'it answers fetches without data'
-      : 'no fetch was answered'
+      ? 'fetch responses contain no data'
+      : 'no fetch response was received'
     const isRestarted = pipeline.restart()
     const done = isRestarted
       ? `restarted (${this.#backoff.attempts + 1})`
-      : 'a restart waits for work that does not end'
+      : 'the restart is blocked by an unfinished operation'
     figures.stall = { logEnd, message: `${what}; ${answers}; ${done}` }
     this.excuse()
     if (!isRestarted) return

@@ -65,7 +65,7 @@ async function firstBatchOffset(copies: BothCopies, earliest: number): Promise<n
  */
 function untilComplete({ cleanedOffset = 0, logStartOffset }: MirrorLogState, offset: number) {
   if (cleanedOffset <= offset) return { offset, why: '' }
-  const why = `: from offset ${offset} on the two differ, and the mirror was compacted up to ${cleanedOffset}`
+  const why = `: the logs diverge at offset ${offset}, and the mirror was compacted up to ${cleanedOffset}`
   return { offset: logStartOffset, why }
 }
 
@@ -82,12 +82,14 @@ export async function cutToSource(
   const { logEndOffset } = log.state()
   const found = await findPartingPoint(copies, ledger.ranges(logEndOffset))
   if (found === undefined) return undefined
-  if (typeof found === 'string') return { refused: `${reason}; nothing was cut, since ${found}` }
+  if (typeof found === 'string') return { refused: `${reason}; nothing was truncated, because ${found}` }
   const { verified } = found
   const { offset, why } = untilComplete(log.state(), found.offset)
   const cut =
-    `${reason}; the mirror's offsets ${offset} to ${logEndOffset - 1} (${logEndOffset - offset}) were cut off${why}` +
-    (verified ? '' : ', which could not be verified, since the source has deleted what is below')
+    `${reason}; the mirror's offsets ${offset} to ${logEndOffset - 1} (${logEndOffset - offset}) were truncated${why}` +
+    (verified
+      ? ''
+      : '; the truncation offset could not be verified, because the source has deleted the earlier records')
   await truncateReported(parts, offset, cut)
   return { cut }
 }

@@ -23,6 +23,6 @@ export async function tailDivergence(copies: BothCopies): Promise<string | undef
   const bounds = await askBounds(copies)
   if ((await compareBatch(copies, last, bounds)) !== 'different') return undefined
   return last.lastOffset >= bounds.latest
-    ? `the source ends at offset ${bounds.latest}, the mirror has data up to ${last.lastOffset + 1}`
+    ? `the source ends at offset ${bounds.latest}, but the mirror has data up to ${last.lastOffset + 1}`
     : `the source has different records at offsets ${last.baseOffset} to ${last.lastOffset}, the mirror's last batch`
 }

@@ -119,7 +119,7 @@ export class TopicTroubles {
         })
       } catch (error) {
         this.#dirty = true
-        this.#o.logger.warn('a trouble of a mirror could not be recorded', { error: messageOf(error) })
+        this.#o.logger.warn('could not record a transient mirror error', { error: messageOf(error) })
         return
       }
     }

@@ -107,7 +107,7 @@ test('a first batch below the wanted offset passes only as the first of an empty
   deepEqual(inside.newEpochs, [{ epoch: 0, firstOffset: 15 }])
   const refused = verifyBatches(batch, context({ wantedOffset: 15, logIsEmpty: false }))
   equal(refused.refusal?.error, 'UNALIGNED_BATCH')
-  match(refused.refusal?.reason ?? '', /offsets 10 to 19 where 15 was wanted/)
+  match(refused.refusal?.reason ?? '', /offsets 10 to 19 when offset 15 was expected/)
   equal(verifyBatches(batch, context({ wantedOffset: 20 })).refusal?.error, 'UNALIGNED_BATCH')
 })
 

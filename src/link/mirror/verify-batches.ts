@@ -98,8 +98,8 @@ function orderRefusal(
   const startsBelow = baseOffset < nextOffset
   if (startsBelow && !(expected.mayStartBelow && lastOffset >= nextOffset)) {
     const reason =
-      `the source sent a batch of offsets ${baseOffset} to ${lastOffset} where ${nextOffset} was wanted: ` +
-      'its batches are cut differently from those that were mirrored before'
+      `the source sent a batch of offsets ${baseOffset} to ${lastOffset} when offset ${nextOffset} was expected: ` +
+      "its batch boundaries differ from the mirror's"
     return { error: 'UNALIGNED_BATCH', reason }
   }
   if (epoch !== undefined && leaderEpoch < epoch) {

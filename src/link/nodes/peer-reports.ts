@@ -81,7 +81,7 @@ export class PeerReports {
     } catch (error) {
       const trouble = messageOf(error)
       if (this.#troubles.get(node) !== trouble)
-        this.#o.logger.warn('another node does not tell its figures', { node, trouble })
+        this.#o.logger.warn('could not fetch the metrics of another node', { node, trouble })
       this.#troubles.set(node, trouble)
     }
   }

@@ -41,7 +41,7 @@ export class PeerService implements PeerEngine {
     await context.reconcile()
     const runtime = context.runtime(mirror.linkId)
     if (runtime?.fetches(mirror.mirrorTopic, mirror.topicId))
-      throw new Error(`'${mirror.mirrorTopic}' is to be fetched, by what is decided up to offset ${position}`)
+      throw new Error(`'${mirror.mirrorTopic}' is still being mirrored as of link state offset ${position}`)
     await runtime?.stopFetching(mirror.mirrorTopic)
     return this.#reportsOf(mirror)
   }

@@ -41,10 +41,10 @@ test('what is wrong with the other half is said in a word for programs and one f
     [{ kind: 'refused', message: 'may not read' }, 'AUTHORIZATION_ERROR', /may not read/],
     [{ kind: 'failed', error: new Error('cut'), contents: undefined }, 'INTERNAL_ERROR', /cannot be read: cut/],
     [published(), 'REMOTE_LINK_NOT_FOUND_ERROR', /no link named 'twin'$/],
-    [published({ ...half, name: 'two' }), 'REMOTE_LINK_NOT_FOUND_ERROR', /the link of this id is named 'two' there/],
+    [published({ ...half, name: 'two' }), 'REMOTE_LINK_NOT_FOUND_ERROR', /the link with this id is named 'two' there/],
     [published({ ...half, mode: 'DESTINATION' }), 'MISCONFIGURATION_ERROR', /link.mode DESTINATION/],
     [published({ ...half, remoteClusterId: 'else' }), 'MISCONFIGURATION_ERROR', /belongs to cluster else/],
-    [published({ ...half, linkId: randomUuid() }), 'MISCONFIGURATION_ERROR', /delete one of both/],
+    [published({ ...half, linkId: randomUuid() }), 'MISCONFIGURATION_ERROR', /delete and recreate one of them/],
   ]
   for (const [view, code, message] of cases) {
     const found = peer(view)

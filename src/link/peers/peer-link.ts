@@ -55,7 +55,7 @@ function judged(contents: StatusContents, { name, linkId, clusterId }: OwnHalf):
   const link = links.find(candidate => candidate.name === name)
   if (!link) {
     const renamed = links.find(candidate => linkId !== undefined && candidate.linkId === linkId)
-    const what = renamed ? `; the link of this id is named '${renamed.name}' there` : ''
+    const what = renamed ? `; the link with this id is named '${renamed.name}' there` : ''
     const message = `the remote cluster has no link named '${name}'${what}`
     return problem('missing', 'REMOTE_LINK_NOT_FOUND_ERROR', message)
   }
@@ -68,8 +68,8 @@ function judged(contents: StatusContents, { name, linkId, clusterId }: OwnHalf):
 }
 
 const otherId = ({ name, linkId }: LinkStatus, own: Uuid) =>
-  `link '${name}' of the remote cluster has the id ${linkId}, this one has ${own}, and both have mirrors or had: ` +
-  'delete one of both and create it again'
+  `link '${name}' has the id ${linkId} on the remote cluster and ${own} on this cluster, and both have had ` +
+  'mirrors: delete and recreate one of them'
 
 function mismatchOf(link: LinkStatus, clusterId: string): string | undefined {
   if (link.mode !== 'BIDIRECTIONAL') return `has link.mode ${link.mode}, not BIDIRECTIONAL`

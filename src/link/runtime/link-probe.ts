@@ -119,8 +119,8 @@ export class LinkProbe {
     const changed = before.state !== health.state || before.failure !== health.failure
     if (!changed) return
     const { logger } = this.#o
-    if (health.failure === undefined) logger.info('the remote cluster answers')
-    else logger.warn('the remote cluster does not answer well', { error: health.failure, message: health.message })
+    if (health.failure === undefined) logger.info('the remote cluster is available')
+    else logger.warn('a probe of the remote cluster failed', { error: health.failure, message: health.message })
     this.#o.onChange(health)
   }
 }

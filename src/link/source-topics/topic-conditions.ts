@@ -66,41 +66,42 @@ export function mayBeMirrored(sourceTopic: string, mirrorTopic: string): Conditi
     if (problem) return refused(name, 'INVALID_TOPIC', linkError('TOPIC_NAME_INVALID', { topic, problem }))
     if (isNeverMirrored(topic)) return refused(name, 'NEVER_MIRRORED', linkError('SOURCE_TOPIC_REFUSED', { topic }))
   }
-  return met(name, 'Its name is not among those that are never mirrored.')
+  return met(name, 'The topic is not an internal topic.')
 }
 
 export function existsAtSource(topic: string, link: string, atSource: AtSource): Condition {
   const name = 'SOURCE_TOPIC_EXISTS'
   switch (atSource.kind) {
     case 'found':
-      return met(name, `The source has it, with ${atSource.topic.partitions.length} partition(s).`)
+      return met(name, `The topic exists at the source, with ${atSource.topic.partitions.length} partition(s).`)
     case 'missing': {
       const refusal = linkError('SOURCE_TOPIC_NOT_FOUND', { topic, link })
-      const hint = 'Look at its name and, where the source has ACLs, grant DESCRIBE, READ and DESCRIBE_CONFIGS on it.'
+      const hint =
+        'Check the topic name. If the source uses ACLs, grant DESCRIBE, READ and DESCRIBE_CONFIGS on the topic.'
       return { ...refused(name, 'SOURCE_TOPIC_NOT_FOUND', refusal), hint }
     }
     case 'refused': {
-      const hint = "Grant the link's principal DESCRIBE, READ and DESCRIBE_CONFIGS on it at the source."
+      const hint = "Grant the link's principal DESCRIBE, READ and DESCRIBE_CONFIGS on the source topic."
       return unmet(name, 'AUTHORIZATION_ERROR', {
-        detail: `The source does not let the link see it: ${atSource.message}.`,
+        detail: `The link is not authorized to describe the topic: ${atSource.message}.`,
         hint,
       })
     }
     case 'unanswered':
-      return untold(name, 'SOURCE_UNAVAILABLE', { detail: `The source could not be asked: ${atSource.message}.` })
+      return untold(name, 'SOURCE_UNAVAILABLE', { detail: `The request to the source failed: ${atSource.message}.` })
   }
 }
 
 export function readableAtSource(atSource: AtSource): Condition {
   const name = 'SOURCE_TOPIC_READABLE'
   if (atSource.kind !== 'found')
-    return untold(name, 'SOURCE_TOPIC_NOT_FOUND', { detail: 'The source told nothing of it.' })
+    return untold(name, 'SOURCE_TOPIC_NOT_FOUND', { detail: 'The source returned no metadata for the topic.' })
   if (atSource.topic.mayRead === undefined)
-    return untold(name, 'UNKNOWN', { detail: 'The source does not tell what the link may read (Kafka below 2.3).' })
-  if (atSource.topic.mayRead) return met(name, "The link's credentials may read it.")
-  const hint = "Grant the link's principal READ on it at the source."
+    return untold(name, 'UNKNOWN', { detail: 'The source does not report authorized operations (Kafka below 2.3).' })
+  if (atSource.topic.mayRead) return met(name, 'The link is authorized to read the topic.')
+  const hint = "Grant the link's principal READ on the source topic."
   return unmet(name, 'AUTHORIZATION_ERROR', {
-    detail: "The link's credentials may describe it, but not read it.",
+    detail: 'The link is authorized to describe the topic, but not to read it.',
     hint,
   })
 }
@@ -110,34 +111,34 @@ function comesBackNowhere(mirrorTopic: string, origin: TopicOrigin): Condition {
   if (origin.kind === 'unknown') return untold(name, 'UNKNOWN', { detail: `Not checked: ${origin.reason}.` })
   if (origin.kind === 'mirror' && origin.isLoop)
     return refused(name, 'LOOP', linkError('MIRROR_LOOP', { topic: mirrorTopic, of: origin.of }))
-  return met(name, 'It is no mirror of a topic of this cluster.')
+  return met(name, 'The source topic does not mirror a topic of this cluster.')
 }
 
 /** Only asked where the link has a prefix: two such links would mirror each other's mirrors for ever. */
 function isOriginal(origin: TopicOrigin): Condition {
   const name = 'SOURCE_IS_NO_MIRROR'
-  if (origin.kind === 'ordinary') return met(name, 'It is not a mirror at the source.')
+  if (origin.kind === 'ordinary') return met(name, 'The source topic is not a mirror.')
   if (origin.kind === 'mirror') {
-    const detail = `It is a mirror at the source (of ${origin.of}), and a link with a prefix creates no mirrors of mirrors by itself.`
-    return unmet(name, 'SOURCE_IS_MIRROR', { detail, hint: 'Create this mirror yourself if you want it.' })
+    const detail = `The source topic is a mirror (of ${origin.of}), and a link with a prefix does not auto-create mirrors of mirrors.`
+    return unmet(name, 'SOURCE_IS_MIRROR', { detail, hint: 'Create the mirror manually.' })
   }
-  if (origin.publishesNothing) return met(name, `No mirrors are known there: ${origin.reason}.`)
+  if (origin.publishesNothing) return met(name, `The source has no known mirrors: ${origin.reason}.`)
   const hint = "Grant the link's principal READ and DESCRIBE on __lockstep_status at the source."
   return untold(name, 'SOURCE_STATUS_UNKNOWN', {
-    detail: `Whether it is a mirror is not known: ${origin.reason}.`,
+    detail: `Could not check whether the source topic is a mirror: ${origin.reason}.`,
     hint,
   })
 }
 
 export function nameIsFree(topic: string, owner: NameOwner | undefined): Condition {
   const name = 'NAME_IS_FREE'
-  if (!owner) return met(name, `No other topic here is named '${topic}'.`)
+  if (!owner) return met(name, `No other topic on this cluster is named '${topic}'.`)
   const refusal = linkError('TOPIC_EXISTS', { topic })
-  const hint = 'Delete the topic here if it is not needed; its mirror can be created then.'
+  const hint = 'If the topic on this cluster is not needed, delete it so that the mirror can be created.'
   if (owner.kind === 'topic') return { ...refused(name, 'TOPIC_EXISTS', refusal), hint }
   const detail =
     owner.kind === 'creation'
-      ? `A mirror of the name '${topic}' is being created.`
+      ? `A mirror named '${topic}' is being created.`
       : `${refusal.message} It is ${owner.state === 'STOPPED' ? 'a stopped mirror' : 'a mirror'} of link '${owner.link}'.`
   // What was a mirror of another link is ordinary, and may be restored; what is one, or is about to be, may not.
   const isOrdinary = owner.kind === 'mirror' && owner.state === 'STOPPED'
@@ -154,10 +155,10 @@ function linkIsRunning({ isPaused, name: link }: LinkFacts): Condition {
 function sourceIsReachable({ health }: LinkFacts): Condition {
   const name = 'SOURCE_REACHABLE'
   if (!health) return untold(name, 'UNKNOWN', { detail: 'The link has not been started on this node yet.' })
-  if (health.failure === undefined) return met(name, 'The remote cluster answers.')
-  const detail = `The remote cluster does not answer well (${linkErrorOf(health.failure)}): ${health.message ?? ''}.`
+  if (health.failure === undefined) return met(name, 'The remote cluster is available.')
+  const detail = `A probe of the remote cluster failed (${linkErrorOf(health.failure)}): ${health.message ?? ''}.`
   const reason = health.state === 'FAILED' ? 'LINK_FAILED' : 'SOURCE_UNAVAILABLE'
-  const hint = 'Look at the link: its error says what to change.'
+  const hint = 'Describe the link to see its error.'
   return health.state === 'ACTIVE' ? untold(name, reason, { detail, hint }) : unmet(name, reason, { detail, hint })
 }
 
@@ -166,28 +167,28 @@ function filterConditions({ sourceTopic, link }: TopicFacts): Condition[] {
   const { include, exclude } = decidingFilters(filters, sourceTopic)
   const key = 'auto.create.mirror.topics'
   const enabled = autoCreate
-    ? met('AUTO_CREATE_ENABLED', `Cluster link '${name}' creates mirrors by itself.`)
+    ? met('AUTO_CREATE_ENABLED', `Cluster link '${name}' creates mirrors automatically.`)
     : unmet('AUTO_CREATE_ENABLED', 'AUTO_CREATE_DISABLED', {
-        detail: `Nobody has created its mirror, and cluster link '${name}' creates none by itself.`,
+        detail: `No mirror has been created, and auto-creation is disabled on cluster link '${name}'.`,
         hint: `Create the mirror, or set ${key}.enable=true with ${key}.filters that include it.`,
       })
   const included = include
-    ? met('INCLUDED_BY_FILTER', `${filterText(include)} matches it.`)
+    ? met('INCLUDED_BY_FILTER', `${filterText(include)} matches the topic.`)
     : unmet('INCLUDED_BY_FILTER', 'NOT_INCLUDED', {
-        detail: filters.length === 0 ? 'The link has no topic filters.' : 'No INCLUDE filter matches it.',
-        hint: `Add a filter to ${key}.filters, or create the mirror yourself.`,
+        detail: filters.length === 0 ? 'The link has no topic filters.' : 'No INCLUDE filter matches the topic.',
+        hint: `Add a filter to ${key}.filters, or create the mirror manually.`,
       })
   const leftOut = isLeftOutOfAutoCreate(sourceTopic)
   const detail = exclude
-    ? `${filterText(exclude)} matches it.`
-    : `'${sourceTopic}' is mirrored only if asked for by name.`
+    ? `${filterText(exclude)} matches the topic.`
+    : `'${sourceTopic}' is mirrored only if requested by name.`
   const excluded =
     exclude || leftOut
       ? unmet('NOT_EXCLUDED_BY_FILTER', exclude ? 'EXCLUDED' : 'LEFT_OUT', {
           detail,
-          hint: exclude ? `Change ${key}.filters, or create the mirror yourself.` : 'Create the mirror yourself.',
+          hint: exclude ? `Change ${key}.filters, or create the mirror manually.` : 'Create the mirror manually.',
         })
-      : met('NOT_EXCLUDED_BY_FILTER', 'No EXCLUDE filter matches it.')
+      : met('NOT_EXCLUDED_BY_FILTER', 'No EXCLUDE filter matches the topic.')
   return [enabled, included, excluded]
 }
 

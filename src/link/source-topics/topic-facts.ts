@@ -98,7 +98,7 @@ export function topicFacts(
     origin:
       atSource.kind === 'found'
         ? origins(atSource.topic, mirrorTopic)
-        : { kind: 'unknown', reason: 'the source told nothing of it' },
+        : { kind: 'unknown', reason: 'the source returned no metadata for the topic' },
     owner: record ? undefined : nameOwner(sources, mirrorTopic),
     mirror: record && sources.describe?.(record),
     attempt: sources.attempts?.get(sourceTopic),

@@ -27,7 +27,7 @@ function ofMirror(mirror: MirrorView, { sourceTopic }: TopicFacts, conditions: r
   const { mirrorTopicName, status } = mirror
   if (status === 'STOPPED') {
     const message = mirror.reason ?? 'it was stopped'
-    const conclusion = `Topic '${sourceTopic}' is not mirrored any more: '${mirrorTopicName}' is an ordinary topic since its mirror was stopped (${message}).`
+    const conclusion = `Topic '${sourceTopic}' is no longer mirrored: the mirror was stopped (${message}), and '${mirrorTopicName}' is an ordinary topic.`
     return { mirrored: false, reason: status, message, conclusion }
   }
   const trouble = conditions
@@ -40,7 +40,7 @@ function ofMirror(mirror: MirrorView, { sourceTopic }: TopicFacts, conditions: r
     mirrored: true,
     reason,
     message,
-    conclusion: `${start}, but it does not follow its source fully: ${message}`,
+    conclusion: `${start}, but the mirror is not fully active: ${message}`,
   }
 }
 
@@ -54,35 +54,35 @@ function notMirrored({ sourceTopic, attempt }: TopicFacts, conditions: readonly 
 }
 
 function waiting(attempt: TopicFacts['attempt']): { reason: string; message: string } {
-  if (!attempt) return { reason: 'PENDING', message: 'The next round of AutoCreateMirror creates its mirror.' }
+  if (!attempt) return { reason: 'PENDING', message: 'The next run of AutoCreateMirror creates its mirror.' }
   return {
     reason: attempt.code,
-    message: `The last attempt to create its mirror failed (${attempt.message}); it is tried again.`,
+    message: `The last attempt to create its mirror failed (${attempt.message}) and will be retried.`,
   }
 }
 
 const hints: Partial<Record<MirrorView['status'], string>> = {
   PAUSED: 'Resume it: lockstep mirror resume.',
   LINK_PAUSED: 'Set cluster.link.paused=false.',
-  LINK_FAILED: 'Look at the link: its error says what to change.',
-  PENDING_SYNCHRONIZE: 'It takes over by itself once the other cluster has closed its copy and everything is here.',
+  LINK_FAILED: 'Describe the link to see its error.',
+  PENDING_SYNCHRONIZE: 'The topic becomes writable once the remote topic is read-only and the mirror has caught up.',
   PENDING_MIRROR:
-    'It follows once the other cluster has taken over. To keep it writable instead: lockstep mirror failover.',
+    'Mirroring starts once the remote cluster has taken over. To keep this topic writable instead, run lockstep mirror failover.',
   PENDING_SETUP_FOR_RESTORE:
-    'It goes on by itself. To have it as it was instead, as long as nothing was cut: lockstep mirror failover.',
-  PENDING_RESTORE: 'It is cut, and follows by itself then.',
-  SOURCE_UNAVAILABLE: 'It goes on by itself when the source answers again.',
+    'The restore continues automatically. To cancel it before truncation starts, run lockstep mirror failover.',
+  PENDING_RESTORE: 'Mirroring starts automatically after the truncation.',
+  SOURCE_UNAVAILABLE: 'Mirroring resumes automatically when the source is available.',
   FAILED: 'Resume it when the cause is gone; where that is refused, delete the topic and create the mirror anew.',
 }
 
 /** The other cluster has the copy that is written; a failover here is refused. */
 const hintOfTakenOver =
-  'It follows by itself if it has nothing that the other cluster has not; otherwise: lockstep mirror truncate-and-restore.'
+  'Mirroring starts automatically if the topic has no divergent records. Otherwise, run lockstep mirror truncate-and-restore.'
 
 function mirrorConditions({ mirror, mirrorTopic }: TopicFacts): Condition[] {
   if (!mirror) return [unmet('MIRROR_EXISTS', 'NO_MIRROR', { detail: `This link has no mirror '${mirrorTopic}'.` })]
   const { status, reason, reversal } = mirror
-  const peer = reversal ? ` (its counterpart is ${reversal.peerStatus ?? 'an ordinary topic'})` : ''
+  const peer = reversal ? ` (the remote topic is ${reversal.peerStatus ?? 'an ordinary topic'})` : ''
   const why = `${reason === null ? '' : `: ${reason}`}${peer}`
   const hint = status === 'PENDING_MIRROR' && reversal?.peerStatus === 'STOPPED' ? hintOfTakenOver : hints[status]
   const exists = met('MIRROR_EXISTS', `Its mirror is '${mirrorTopic}', with ${mirror.numPartitions} partition(s).`)
@@ -100,7 +100,7 @@ function partitionsFollow({ lags, error }: MirrorView): Condition {
   const name = 'PARTITIONS_FOLLOW'
   const troubled = lags.filter(lag => lag.reason !== null)
   const [first] = troubled
-  if (!first) return met(name, 'No partition has a trouble.')
+  if (!first) return met(name, 'No partition has an error.')
   const more = troubled.length > 1 ? ` (and ${troubled.length - 1} more partition(s))` : ''
   const code = error === 'NO_ERROR' ? 'PARTITION_TROUBLE' : error
   return unmet(name, code, { detail: `Partition ${first.partition}: ${first.reason}${more}.` })

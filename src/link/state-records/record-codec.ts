@@ -96,9 +96,13 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
   const body = value.subarray(2)
   const newest = newestVersions[key.kind]
   if (newest === undefined)
-    return { kind: 'unreadable', key, reason: `kind ${key.kind} of state records is unknown to this version` }
+    return {
+      kind: 'unreadable',
+      key,
+      reason: `this version of Lockstep does not support state records of kind ${key.kind}`,
+    }
   if (version < 0 || version > newest) {
-    const reason = `its state record has version ${version}, this version of Lockstep knows up to ${newest}`
+    const reason = `its state record has version ${version}, but this version of Lockstep supports up to ${newest}`
     return { kind: 'unreadable', key, reason }
   }
   const ofMirror = { linkId: key.scope, mirrorTopic: key.name }

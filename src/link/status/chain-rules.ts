@@ -40,7 +40,7 @@ function warningsOf(behind: SourceChain, { hops, end }: MirrorChain): string[] {
   if (end === 'unchecked')
     return [`Not checked for loops beyond cluster ${hops.at(-1)?.clusterId}: ${chainText(hops)}.`]
   if (end === 'too-long') return [`Not checked for loops beyond ${hops.length} clusters: ${chainText(hops)}.`]
-  return end === 'loop' ? [`The source topic is in a loop of mirrors, which nobody can write: ${chainText(hops)}.`] : []
+  return end === 'loop' ? [`The source topic is in a mirror loop with no writable topic: ${chainText(hops)}.`] : []
 }
 
 /** What the evaluation of topics (auto-create, explain) asks, from one reading of what the remote cluster publishes. */

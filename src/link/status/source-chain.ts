@@ -53,7 +53,7 @@ export function chainOf(view: SourceStatusView, topic: AskedTopic): SourceChain 
       if (record) return { kind: 'mirror', hops: record.chain, end: knownEnd(record.chainEnd), record }
       const problem = view.contents.problemOf(topic.name)
       if (problem === undefined) return { kind: 'origin' }
-      const message = `__lockstep_status of the remote cluster does not say what topic ${topic.name} is: ${problem}`
+      const message = `__lockstep_status of the remote cluster has no usable entry for topic ${topic.name}: ${problem}`
       return { kind: 'unknown', why: 'unreadable', message }
     }
   }

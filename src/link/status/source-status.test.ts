@@ -132,7 +132,7 @@ test('what another cluster published is not believed', async () => {
   publish(cluster('another-cluster'))
   const view = await status.newest()
   ok(view.kind === 'failed')
-  match(String(view.error), /is about cluster another-cluster, not source-cluster/)
+  match(String(view.error), /describes cluster another-cluster, not source-cluster/)
 })
 
 test('damaged and strange batches are reported, and what follows them is read', async () => {

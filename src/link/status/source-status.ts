@@ -48,7 +48,7 @@ export class SourceStatus {
   #whole: Reading | undefined
   /** The one that goes on. */
   #reading: Reading | undefined
-  #view: SourceStatusView = { kind: 'failed', error: new Error('it was not read yet'), contents: undefined }
+  #view: SourceStatusView = { kind: 'failed', error: new Error('it has not been read yet'), contents: undefined }
   /** When the reading of `#view` began. */
   #viewMs = Number.NEGATIVE_INFINITY
   /** Readings begun so far; `#view` is that of the last. */
@@ -115,7 +115,10 @@ export class SourceStatus {
   #checkCluster(publishedId: string): void {
     const expected = this.#o.clusterId()
     if (expected === undefined || expected === publishedId) return
-    throw new SourceError('cluster-id', `${statusTopicName} there is about cluster ${publishedId}, not ${expected}`)
+    throw new SourceError(
+      'cluster-id',
+      `the remote ${statusTopicName} describes cluster ${publishedId}, not ${expected}`,
+    )
   }
 
   /** Everything up to the end of the topic; undefined = there is no such topic. */
@@ -138,7 +141,7 @@ export class SourceStatus {
       applyBatches(reading, batches, range.latest)
       bytes += batches.length
       if (reading.position === offset)
-        throw new SourceError('retriable', `the remote cluster gave nothing of it at offset ${offset}`)
+        throw new SourceError('retriable', `the remote cluster returned no records at offset ${offset}`)
       if (bytes > bytesMax) throw new SourceError('protocol', `it holds more than ${bytesMax} bytes`)
     }
     this.#whole = reading

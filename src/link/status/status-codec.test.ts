@@ -154,7 +154,7 @@ test('a record of a newer version is named and says nothing; another kind is pas
   equal(change.kind, 'unreadable')
   const contents = new StatusContents()
   contents.apply(change)
-  match(contents.problemOf('orders') ?? '', /version 1, this version of Lockstep knows up to 0/)
+  match(contents.problemOf('orders') ?? '', /version 1, but this version of Lockstep supports up to 0/)
   equal(contents.problemOf('others'), undefined)
   const other = { kind: 40, scope: sampleLink, name: 'requests', partition: 0 }
   equal(decodeStatusRecord({ key: encodeStateKey(other), value: Buffer.from('anything') }).kind, 'other')

@@ -153,7 +153,7 @@ function decodeValue(key: StateKey, value: Buffer): StatusChange {
   if (!decode) return { kind: 'other', key }
   const found = value.readInt16BE(0)
   if (found === version) return decode(key, value.subarray(2))
-  const reason = `its record has version ${found}, this version of Lockstep knows up to ${version}`
+  const reason = `its record has version ${found}, but this version of Lockstep supports up to ${version}`
   return { kind: 'unreadable', key, reason }
 }
 

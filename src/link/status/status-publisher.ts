@@ -143,14 +143,14 @@ export class StatusPublisher {
       for (let from = 0; from < changes.length; from += recordsMax)
         await log.append(changes.slice(from, from + recordsMax))
       this.#backoff.reset()
-      if (this.#failure !== undefined) logger.info('the status topic is written again')
+      if (this.#failure !== undefined) logger.info('writes to the status topic have recovered')
       this.#failure = undefined
       for (const { resolve } of waiting) resolve()
       return lookAgainMs
     } catch (error) {
       for (const { reject } of waiting) reject(error)
       if (this.#failure === undefined)
-        logger.warn('the status topic cannot be written; it is tried again', { error: messageOf(error) })
+        logger.warn('could not write to the status topic; retrying', { error: messageOf(error) })
       this.#failure = messageOf(error)
       return this.#backoff.nextMs()
     }
@@ -203,4 +203,4 @@ export class StatusPublisher {
   }
 }
 
-const notPublishing = () => new NotLinkCoordinator('this node does not publish the state of mirrors now')
+const notPublishing = () => new NotLinkCoordinator('this node is not publishing mirror states')

@@ -41,7 +41,7 @@ const changesRoles = ({ state, reversal }: MirrorRecord): boolean =>
   reversal !== undefined && (isOrdinaryLog(state) || (followsSource(state) && state !== 'ACTIVE'))
 
 export const loopMessage = (mirrorTopic: string, { hops }: MirrorChain): string =>
-  `${mirrorTopic} is in a loop of mirrors, in which nobody can write and nothing new comes: its source is ${chainText(hops)}; fail one of them over`
+  `${mirrorTopic} is in a mirror loop with no writable topic: its source is ${chainText(hops)}; fail one of them over`
 
 function readingErrors(view: SourceStatusView): TaskError[] {
   if (view.kind === 'failed') return [taskErrorOf(view.error, '__lockstep_status of the source')]

@@ -38,7 +38,10 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
     throw error
   })
   if (found.isMissing)
-    states.missing.set(kind, 'The source has no share groups, or cannot tell where they start (before Kafka 4.1).')
+    states.missing.set(
+      kind,
+      'The source has no share groups, or does not report their start offsets (before Kafka 4.1).',
+    )
   else states.missing.delete(kind)
 
   const { errors } = found

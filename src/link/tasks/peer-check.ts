@@ -21,7 +21,7 @@ export async function checkPeer(
     const own = { linkId: link.linkId, hasMirrors: desired.mirrorsOf(link.linkId).length > 0 }
     if (takesOtherId(own, other) && (await adoptPeerId(link.linkId, other.linkId))) return []
     if (takesOtherId(other, own))
-      return [{ code, message: `the other half of link '${link.name}' has not taken the id of this one yet` }]
+      return [{ code, message: `the remote side of link '${link.name}' has not adopted this link's id yet` }]
   }
   return [{ code, message }]
 }

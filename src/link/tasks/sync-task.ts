@@ -105,7 +105,7 @@ export class SyncTask {
     const before = this.#errors.map(error => error.message).join()
     this.#errors = errors
     if (errors.map(error => error.message).join() === before) return
-    if (errors.length === 0) this.#o.logger.info('a sync task works again', { task: this.name })
+    if (errors.length === 0) this.#o.logger.info('a sync task has recovered', { task: this.name })
     else this.#o.logger.warn('a sync task has errors', { task: this.name, count: errors.length, first: errors[0] })
   }
 }

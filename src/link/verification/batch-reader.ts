@@ -17,7 +17,7 @@ export class OffsetsGone extends Error {
   readonly logStartOffset: number
 
   constructor(logStartOffset: number) {
-    super(`the log starts at offset ${logStartOffset} by now`)
+    super(`the log start offset has advanced to ${logStartOffset}`)
     this.name = 'OffsetsGone'
     this.logStartOffset = logStartOffset
   }

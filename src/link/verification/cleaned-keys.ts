@@ -121,6 +121,6 @@ export function keyDifference(lone: LoneRecord, newest: LoneRecord | undefined):
   if (newest && newest.offset > lone.offset) return undefined
   // A tombstone goes once everything older of its key has gone.
   if (lone.isTombstone)
-    return newest && !newest.isTombstone ? `an older value of its key at ${newest.offset}` : undefined
-  return newest ? `nothing newer of its key than offset ${newest.offset}` : 'nothing of its key'
+    return newest && !newest.isTombstone ? `an older value for its key at offset ${newest.offset}` : undefined
+  return newest ? `no record with its key after offset ${newest.offset}` : 'no record with its key'
 }

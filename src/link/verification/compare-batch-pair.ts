@@ -36,8 +36,9 @@ export function differenceOfBatches(source: ReadBatch | undefined, mirror: ReadB
     return { offset, message: `the source has a batch of ${placeOf(source)}, the mirror one of ${placeOf(mirror)}` }
   if (there.sizeBytes !== here.sizeBytes)
     return { offset, message: `the batch has ${there.sizeBytes} bytes at the source, ${here.sizeBytes} at the mirror` }
-  const what = there.crc === here.crc ? 'other bytes under the same CRC' : `CRC ${hex(there.crc)} and ${hex(here.crc)}`
-  return { offset, message: `the batch of ${placeOf(source)} is not the same at source and mirror: ${what}` }
+  const what =
+    there.crc === here.crc ? 'different bytes with the same CRC' : `CRC ${hex(there.crc)} and ${hex(here.crc)}`
+  return { offset, message: `the batch of ${placeOf(source)} differs between source and mirror: ${what}` }
 }
 
 const hex = (crc: number): string => crc.toString(16).padStart(8, '0')
@@ -57,12 +58,14 @@ export function differenceOfRecords(source: ReadBatch, mirror: ReadBatch): Recor
   if (writerOf(source) !== writerOf(mirror))
     return differs(
       baseOffset,
-      `the batch is of ${writerOf(source)} at the source, of ${writerOf(mirror)} at the mirror`,
+      `the batch contains ${writerOf(source)} at the source, but ${writerOf(mirror)} at the mirror`,
     )
   if (isControl(source.header)) {
     const [there, here] = [source, mirror].map(({ buffer, header }) => controlRecordsOf(buffer, header)[0]?.type)
     const isSame = there === undefined || here === undefined || there === here
-    return isSame ? { difference: undefined, pairs: [], lone: [] } : differs(baseOffset, `a ${there} marker is ${here}`)
+    return isSame
+      ? { difference: undefined, pairs: [], lone: [] }
+      : differs(baseOffset, `the marker is ${there} at the source, but ${here} at the mirror`)
   }
   const here = new Map(recordsOf(mirror.buffer, mirror.header).map(record => [record.offset, record]))
   const pairs: DecodedRecord[] = []
@@ -73,7 +76,7 @@ export function differenceOfRecords(source: ReadBatch, mirror: ReadBatch): Recor
     if (!twin) lone.push({ end: 'source', record })
     else {
       const what = unequalPart(record, twin)
-      if (what !== undefined) return differs(record.offset, `the record's ${what} is another one at the mirror`)
+      if (what !== undefined) return differs(record.offset, `source and mirror differ in the record's ${what}`)
       pairs.push(record)
     }
   }

@@ -237,10 +237,16 @@ test('a record that was changed, or is missing where nothing was cleaned, is a d
   const change = (at: number, value: string) =>
     log.map(batch => ({ ...batch, records: batch.records.map(one => (one.offset === at ? { ...one, value } : one)) }))
   const asked = { to: 5, sourceIsCleaned: true }
-  match((await compare(endOf(source), endOf(change(1, 'other')), asked)).difference?.message ?? '', /value is another/)
+  match(
+    (await compare(endOf(source), endOf(change(1, 'other')), asked)).difference?.message ?? '',
+    /differ in the record's value/,
+  )
   const short = [{ ...first, records: first.records.slice(0, 1) }, second]
   const { difference } = await compare(endOf(log), endOf(short), { ...asked, cleanedOffset: 0 })
-  deepEqual(difference, { offset: 1, message: 'the record is missing at the mirror, which was not cleaned there' })
+  deepEqual(difference, {
+    offset: 1,
+    message: 'the record is missing at the mirror, which has not compacted this offset',
+  })
 })
 
 test('a key that a tombstone deleted at one end and that lives on at the other is a difference', async () => {
@@ -255,7 +261,7 @@ test('a key that a tombstone deleted at one end and that lives on at the other i
   })
   deepEqual(difference, {
     offset: 2,
-    message: 'only the source has this tombstone; the mirror has an older value of its key at 0',
+    message: 'only the source has this tombstone; the mirror has an older value for its key at offset 0',
   })
 })
 
@@ -271,10 +277,10 @@ test('what retention deletes meanwhile is skipped and told, what is cut off is n
   }
   const { difference, progress } = await compare(shrinking, endOf(log), { to: 12 })
   equal(difference, undefined)
-  deepEqual(progress.uncompared, [{ from: 4, to: 8, reason: 'was deleted while it was compared' }])
+  deepEqual(progress.uncompared, [{ from: 4, to: 8, reason: 'deleted during the comparison' }])
   const cut = await compare(endOf(log), endOf(log.slice(0, 4)), { to: 12, common: async () => ({ from: 0, to: 8 }) })
   equal(cut.difference, undefined)
-  deepEqual(cut.progress.uncompared, [{ from: 8, to: 12, reason: 'was cut off while it was compared' }])
+  deepEqual(cut.progress.uncompared, [{ from: 8, to: 12, reason: 'truncated during the comparison' }])
 })
 
 test('a difference is believed only when a second look shows it too', async () => {

@@ -96,7 +96,7 @@ class PartitionComparison {
     if (overflowedFrom !== undefined)
       this.#progress.uncompared.push({
         ...{ from: overflowedFrom, to: this.#to },
-        reason: `more than ${keysMax} keys have records at one end only: the newest record of each was not compared`,
+        reason: `more than ${keysMax} keys have records on only one side, so their newest records were not compared`,
       })
     return await newestAgree(this.#ends, this.#keys, { from: this.#range.from, to: this.#to })
   }
@@ -108,7 +108,7 @@ class PartitionComparison {
       if (!source && !mirror) return 'end'
       return this.#compare(source, mirror)
     } catch (error) {
-      if (error instanceof OffsetsGone) return this.#skipTo(error.logStartOffset, 'was deleted while it was compared')
+      if (error instanceof OffsetsGone) return this.#skipTo(error.logStartOffset, 'deleted during the comparison')
       if (!(error instanceof BatchError)) throw error
       return { offset: this.#progress.nextOffset, message: `a batch cannot be read: ${error.message}` }
     }
@@ -168,7 +168,7 @@ class PartitionComparison {
       if (!this.#mayBeCleaned(isGoneAt, record.offset))
         return {
           offset: record.offset,
-          message: `the record is missing at the ${isGoneAt}, which was not cleaned there`,
+          message: `the record is missing at the ${isGoneAt}, which has not compacted this offset`,
         }
       this.#countLone(end)
       this.#keys.onlyAt(end, end === 'source' ? source.header : mirror.header, record)
@@ -225,11 +225,11 @@ class PartitionComparison {
   async #isBelieved({ offset }: Difference): Promise<boolean> {
     const { from, to } = await this.#ends.common()
     if (offset < from) {
-      this.#skipTo(from, 'was deleted while it was compared')
+      this.#skipTo(from, 'deleted during the comparison')
       return false
     }
     if (offset >= to) {
-      this.#progress.uncompared.push({ from: to, to: this.#to, reason: 'was cut off while it was compared' })
+      this.#progress.uncompared.push({ from: to, to: this.#to, reason: 'truncated during the comparison' })
       this.#to = to
       return false
     }

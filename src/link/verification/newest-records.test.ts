@@ -48,6 +48,6 @@ test('a key whose newest record a cleaner replaced behind the end that was known
   const never = { source: endOf(), mirror: endOf([1, 'a']), present: async () => 3 }
   deepEqual(await newestAgree(never, loneAtMirror(), { from: 0, to: 2 }), {
     offset: 1,
-    message: 'only the mirror has this record; the source has nothing of its key',
+    message: 'only the mirror has this record; the source has no record with its key',
   })
 })

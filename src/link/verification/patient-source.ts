@@ -40,7 +40,7 @@ export class PatientSource {
       signal.throwIfAborted()
       try {
         const present = source()
-        if (!present) throw new SourceError('retriable', 'the link has no connection to its source now')
+        if (!present) throw new SourceError('retriable', 'the link is not connected to its source')
         const answer = await question(present, signal)
         waiting(undefined)
         return answer

@@ -146,7 +146,7 @@ export class Verification {
     const reason = !topic
       ? `the source has no topic '${sourceTopic}'`
       : !isSameTopicId(topic.topicId, sourceTopicId)
-        ? `the source topic has id ${topic.topicId} instead of ${sourceTopicId}: it is another one`
+        ? `the source topic has id ${topic.topicId} instead of ${sourceTopicId}: it was deleted and recreated`
         : undefined
     if (reason !== undefined) throw linkError('VERIFICATION_IMPOSSIBLE', { topic: mirrorTopic, reason })
     const policy = 'cleanup.policy'

@@ -17,7 +17,10 @@ export function writeStatus(
   const { desired, replayed } = state
   if (isNeverMirrored(topic)) return writable
   if (!replayed)
-    return { kind: 'unknown', message: `Whether topic '${topic}' is a mirror is not known yet; try again in a moment.` }
+    return {
+      kind: 'unknown',
+      message: `The mirror state of topic '${topic}' is not loaded yet; try again in a moment.`,
+    }
   for (const record of desired.mirrorsOfTopic(topicId as Uuid)) {
     if (admitsWriters(record)) return { kind: 'writable', isStaged: true }
     if (!isWritable(record.state)) return fenced(desired, record)
@@ -25,10 +28,10 @@ export function writeStatus(
   const creation = desired.creationOf(topic)
   if (creation) {
     const link = desired.link(creation.linkId)?.name ?? creation.linkId
-    return mirror(`Topic '${topic}' is being created as a mirror of link '${link}'; only that link writes it.`)
+    return mirror(`Topic '${topic}' is being created as a mirror of link '${link}' and is read-only.`)
   }
   const unreadable = desired.unreadableMirror(topic)
-  if (unreadable) return mirror(`Topic '${topic}' may be a mirror, and may not be written: ${unreadable.reason}.`)
+  if (unreadable) return mirror(`Topic '${topic}' is read-only because it may be a mirror: ${unreadable.reason}.`)
   return writable
 }
 

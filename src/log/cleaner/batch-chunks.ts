@@ -55,4 +55,4 @@ async function largeBatch(
 }
 
 const notABatch = (file: LogFile, position: number) =>
-  new LogError('corrupt', `${file.path} holds no whole batch at byte ${position}`)
+  new LogError('corrupt', `${file.path} has no complete batch at byte ${position}`)

@@ -45,7 +45,7 @@ export interface CleaningCounts {
 /** The log has changed under a pass, or nobody wants it any more: nothing was changed by it, a later pass begins anew. */
 export class CleaningAborted extends Error {
   constructor(reason: string) {
-    super(`cleaning was given up: ${reason}`)
+    super(`cleaning was aborted: ${reason}`)
     this.name = 'CleaningAborted'
   }
 }

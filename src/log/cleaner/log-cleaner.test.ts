@@ -138,7 +138,7 @@ test('what was written for segments that went meanwhile is not left behind', asy
     // Indexed already, and the first of several segments is being rewritten.
     if (++reads === 12) await log.raiseLogStartOffset(7)
   }
-  await rejects(log.cleaning.clean(dirt, { memory, throttle, pause: async () => {} }), /segments of the log went/)
+  await rejects(log.cleaning.clean(dirt, { memory, throttle, pause: async () => {} }), /log segments were deleted/)
   const names = (await bench.fs.list('/data/shrinking-0')) ?? []
   deepStrictEqual(
     names.filter(name => name.includes('.cleaned')),

@@ -192,14 +192,14 @@ export class LogCleaner<P extends CleanablePartition> {
     this.#counts.recordsRemoved += recordsRemoved
     this.#logger.info('log cleaned', { partition: name, ...result, recordsRemoved, elapsedMs: Math.round(elapsedMs) })
     if (result.invalidRecords > 0)
-      this.#logger.warn('records without key were removed', { partition: name, records: result.invalidRecords })
+      this.#logger.warn('removed records without a key', { partition: name, records: result.invalidRecords })
   }
 
   /** Resolves to whether the next log may follow at once. */
   #notCleaned(partition: P, error: unknown): boolean {
     const { name } = partition
     if (error instanceof CleaningAborted) {
-      this.#logger.debug('cleaning given up', { partition: name, reason: error.message })
+      this.#logger.debug('cleaning aborted', { partition: name, reason: error.message })
       return false
     }
     if (error instanceof LogError && error.failed) {
@@ -209,11 +209,11 @@ export class LogCleaner<P extends CleanablePartition> {
     const reason = messageOf(error)
     const isDisk = (error instanceof LogError && error.kind !== 'corrupt') || systemCode(error) !== undefined
     if (isDisk) {
-      this.#logger.warn('cleaning failed; it is tried again', { partition: name, reason })
+      this.#logger.warn('cleaning failed and will be retried', { partition: name, reason })
       return false
     }
     this.#uncleanable.set(partition.log.cleaning, { partition: name, reason })
-    this.#logger.error('a log cannot be cleaned and grows until it is opened again', { partition: name, reason })
+    this.#logger.error('a log is uncleanable and will grow until it is reopened', { partition: name, reason })
     return true
   }
 }

@@ -77,7 +77,7 @@ export class LogCleaning {
    * closed meanwhile, with LogError 'storage' or a system error if the disk failed, with another error if the log is damaged.
    */
   async clean(dirt: Dirt, tools: PassTools): Promise<CleaningResult> {
-    if (this.#running || this.#stopped) throw new CleaningAborted('it is running, or the log is closed')
+    if (this.#running || this.#stopped) throw new CleaningAborted('it is already running, or the log is closed')
     const abort = new AbortController()
     const signal = tools.stop ? AbortSignal.any([tools.stop, abort.signal]) : abort.signal
     const running = this.#pass(dirt, { ...tools, signal, fs: this.#contents.environment.fs })
@@ -108,7 +108,7 @@ export class LogCleaning {
       const { all } = this.#contents.segments
       const isDisturbed = this.#isCut || this.#left.some(segment => !all.includes(segment))
       throw isDisturbed && !(error instanceof CleaningAborted)
-        ? new CleaningAborted('the log was cut or closed')
+        ? new CleaningAborted('the log was truncated or closed')
         : error
     }
   }
@@ -120,19 +120,19 @@ export class LogCleaning {
 
   async #cleanSegments(dirt: Dirt, tools: CleaningTools): Promise<CleaningResult> {
     const contents = this.#contents
-    if (this.#isCut) throw new CleaningAborted('the log was cut')
+    if (this.#isCut) throw new CleaningAborted('the log was truncated')
     // What is going to be replaced must be durable, and known to be: a crash would take the hole of a removed batch for a lost tail.
     await this.#writer.flush()
     await this.#checkpoint.save()
     const below = () => contents.segments.all.filter(({ baseOffset }) => baseOffset < dirt.firstUncleanableOffset)
     const segments = below()
-    if (segments.length === 0) throw new CleaningAborted('its segments went')
+    if (segments.length === 0) throw new CleaningAborted('its segments were deleted')
     this.#left = segments
     const run = new CleaningRun(await planOf(contents, dirt, segments), tools)
     const endOffset = await run.index()
     for (const group of run.groups(endOffset)) {
       const replaced = group.flatMap(({ baseOffset }) => segments.filter(segment => segment.baseOffset === baseOffset))
-      if (this.#isCut) throw new CleaningAborted('the log was cut or closed')
+      if (this.#isCut) throw new CleaningAborted('the log was truncated or closed')
       if (this.#areGone(replaced)) continue
       if (await run.rewrite(group)) await this.#swapOrDiscard({ replaced, sizes: group, endOffset })
     }
@@ -165,14 +165,14 @@ export class LogCleaning {
 
   async #swap({ replaced, sizes, endOffset }: Exchange): Promise<void> {
     await this.#writer.swap(async () => {
-      if (this.#isCut) throw new CleaningAborted('the log was cut or closed')
+      if (this.#isCut) throw new CleaningAborted('the log was truncated or closed')
       const { all } = this.#contents.segments
       const first = replaced[0] ? all.indexOf(replaced[0]) : -1
       const unchanged = replaced.every(
         (segment, index) => all[first + index] === segment && segment.sizeBytes === sizes[index]?.sizeBytes,
       )
       if (first < 0 || !unchanged || first + replaced.length >= all.length)
-        throw new CleaningAborted('segments of the log went')
+        throw new CleaningAborted('log segments were deleted')
       this.#contents.compactedTo = Math.max(this.#contents.compactedTo, endOffset)
       await swapSegments(this.#contents, replaced)
       this.#cuts = this.#contents.cuts

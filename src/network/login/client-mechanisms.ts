@@ -64,9 +64,9 @@ class ScramClient implements ClientExchange {
   async #prove(challenge: Buffer): Promise<Buffer> {
     const { nonce, salt, iterations } = parseServerFirst(challenge)
     if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce)
-      throw new LoginImpossible('the server answered with a nonce that is not made from ours')
+      throw new LoginImpossible('the server nonce does not start with the client nonce')
     if (iterations < SCRAM_ITERATIONS_MIN || iterations > ITERATIONS_MAX)
-      throw new LoginImpossible(`the server asks for ${iterations} iterations`)
+      throw new LoginImpossible(`the server requested an unsupported iteration count of ${iterations}`)
     const salted = await saltedPassword(this.#mechanism, this.#login.password, { salt, iterations })
     const withoutProof = `c=biws,r=${nonce}`
     const authMessage = `${this.#bare},${challenge.toString()},${withoutProof}`
@@ -77,10 +77,10 @@ class ScramClient implements ClientExchange {
 
   #check(challenge: Buffer): void {
     const { error, signature } = parseServerFinal(challenge)
-    if (error !== undefined) throw new LoginImpossible(`the server ends the login with ${error}`)
+    if (error !== undefined) throw new LoginImpossible(`the server rejected authentication with ${error}`)
     const expected = this.#signature
     if (!expected || signature.length !== expected.length || !timingSafeEqual(signature, expected))
-      throw new LoginImpossible('the server does not know the password either: its signature is wrong')
+      throw new LoginImpossible('the server signature is invalid')
   }
 }
 

@@ -75,10 +75,13 @@ export class ClientSession {
         challenge = answer.authBytes
         lifetimeMs = Number(answer.sessionLifetimeMs)
       }
-      throw new LoginImpossible('the server does not come to an end')
+      throw new LoginImpossible('the SASL exchange has too many steps')
     } catch (error) {
       if (!(error instanceof LoginImpossible || error instanceof ScramMessageError)) throw error
-      throw new ConnectionError('login', `login at ${channel.peer} with ${mechanism.name}: ${messageOf(error)}`)
+      throw new ConnectionError(
+        'login',
+        `${mechanism.name} authentication with ${channel.peer} failed: ${messageOf(error)}`,
+      )
     } finally {
       gone.forget()
     }
@@ -96,9 +99,9 @@ export class ClientSession {
       answer.errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM
         ? `it offers ${answer.mechanisms.join(', ') || 'none'}`
         : answer.errorCode === ErrorCode.ILLEGAL_SASL_STATE
-          ? 'this listener has no login'
+          ? 'this listener does not use SASL'
           : errorName(answer.errorCode)
-    throw new ConnectionError('login', `${channel.peer} refuses a login with ${mechanism.name}: ${reason}`)
+    throw new ConnectionError('login', `${channel.peer} rejected the SASL mechanism ${mechanism.name}: ${reason}`)
   }
 
   async #authenticate(authBytes: Buffer, signal: AbortSignal | undefined): Promise<SaslAuthenticateResponse> {
@@ -110,7 +113,7 @@ export class ClientSession {
     if (answer.errorCode === ErrorCode.NONE) return answer
     const message = answer.errorMessage ?? errorName(answer.errorCode)
     const reason = mechanism.redact?.(message) ?? message
-    throw new ConnectionError('login', `${channel.peer} refuses the login with ${mechanism.name}: ${reason}`)
+    throw new ConnectionError('login', `${channel.peer} rejected ${mechanism.name} authentication: ${reason}`)
   }
 }
 

@@ -27,12 +27,12 @@ export class OauthBearerServer implements LoginExchange {
     try {
       identity = await this.#validate(token)
     } catch (error) {
-      this.#refusal = `the token is refused: ${messageOf(error)}`
+      this.#refusal = `the token was rejected: ${messageOf(error)}`
       return { reply: Buffer.from(INVALID) }
     }
     if (authorizationId !== '' && authorizationId !== identity.name) {
       const text = `Authentication failed: Client requested an authorization id (${authorizationId}) that is different from the token's principal name (${identity.name})`
-      throw new LoginRefused('the authorization id is not the name in the token', text)
+      throw new LoginRefused("the authorization id does not match the token's principal", text)
     }
     return { reply: Buffer.alloc(0), identity }
   }
@@ -44,6 +44,6 @@ function parseFirst(message: Buffer): { token: string; authorizationId: string }
   const fields = pairs.split(SEPARATOR).map(pair => pair.split(/=(.*)/s))
   const auth = fields.find(([name]) => name === 'auth')?.[1]
   const token = BEARER.exec(auth ?? '')?.[1]
-  if (whole === undefined || token === undefined) throw new LoginRefused('the message of OAUTHBEARER is malformed')
+  if (whole === undefined || token === undefined) throw new LoginRefused('the OAUTHBEARER message is malformed')
   return { token, authorizationId: authorizationId.replaceAll('=2C', ',').replaceAll('=3D', '=') }
 }

@@ -102,7 +102,7 @@ export class SaslSession {
       if (this.#state === 'exchange' && this.#bare) return await this.#bareToken(request.body)
       if (this.#state === 'exchange' && request.apiKey === AUTHENTICATE_KEY) return await this.#token(request)
       if (this.#state !== 'exchange' && request.apiKey === HANDSHAKE_KEY) return this.#handshake(request)
-      return this.#fail(undefined, `a request with api key ${request.apiKey} came before the login was over`)
+      return this.#fail(undefined, `received a request with API key ${request.apiKey} before authentication completed`)
     } catch (error) {
       return this.#fail(undefined, messageOf(error))
     }
@@ -116,7 +116,7 @@ export class SaslSession {
     if (!offered)
       return this.#fail(
         answer(ErrorCode.UNSUPPORTED_SASL_MECHANISM),
-        'the client wants a mechanism that is not enabled',
+        'the client requested a mechanism that is not enabled',
       )
     this.#bare = apiVersion === 0
     if (this.#principal && mechanism !== this.#mechanism) {
@@ -154,7 +154,7 @@ export class SaslSession {
   }
 
   async #step(token: Buffer): Promise<{ reply: Buffer; lifetimeMs: bigint }> {
-    if (!this.#exchange) throw new LoginRefused('no exchange has begun')
+    if (!this.#exchange) throw new LoginRefused('no SASL exchange is in progress')
     const { reply, identity } = await this.#exchange.respond(token)
     return { reply, lifetimeMs: identity ? BigInt(this.#finish(identity)) : 0n }
   }

@@ -74,9 +74,9 @@ export class ScramServer implements LoginExchange {
   #finish({ user, known, credential, nonce, said }: Begun, message: Buffer): LoginStep {
     const final = parseClientFinal(message)
     // Older librdkafka puts its own nonce before ours, which begins with it already; the proof covers what it sent.
-    if (!final.nonce.endsWith(nonce)) throw new LoginRefused('the nonce of the final message is another one')
+    if (!final.nonce.endsWith(nonce)) throw new LoginRefused('the nonce of the final message does not match')
     // Channel binding is neither offered nor taken.
-    if (!final.binding.startsWith('n,')) throw new LoginRefused('the client asks for channel binding')
+    if (!final.binding.startsWith('n,')) throw new LoginRefused('channel binding is not supported')
     const authMessage = `${said},${final.withoutProof}`
     const matches = proofMatches(this.#mechanism, credential.storedKey, { proof: final.proof, authMessage })
     if (!known || !matches) throw new LoginRefused(known ? 'the password is wrong' : 'no such user')

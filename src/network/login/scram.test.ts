@@ -111,8 +111,8 @@ test('the client refuses a server that does not know the password, or asks too l
     await client.next(Buffer.from(final))
   }
   await refused(RFC[1])
-  await rejects(refused(RFC[1], RFC[3].replace('v=6', 'v=7')), /signature is wrong/)
-  await rejects(refused(RFC[1], 'v='), /signature is wrong/)
+  await rejects(refused(RFC[1], RFC[3].replace('v=6', 'v=7')), /signature is invalid/)
+  await rejects(refused(RFC[1], 'v='), /signature is invalid/)
   await rejects(refused(RFC[1], 'e=other-error'), LoginImpossible)
   await rejects(refused(RFC[1].replace('i=4096', 'i=1')), LoginImpossible)
   await rejects(refused(RFC[1].replace('i=4096', 'i=99999999')), LoginImpossible)

@@ -95,7 +95,7 @@ export const scramNonce = (): string => randomBytes(18).toString('base64url')
 /** A message of the other side does not have the form of the RFC. Holds nothing of the message. */
 export class ScramMessageError extends Error {
   constructor(what: string) {
-    super(`the ${what} message of SCRAM is malformed`)
+    super(`the ${what} SCRAM message is malformed`)
     this.name = 'ScramMessageError'
   }
 }

@@ -43,16 +43,19 @@ export const isTlsError = (error: Error & { code?: string }): boolean =>
   /^(ERR_SSL_|ERR_TLS_|CERT_|EPROTO)|CERT|ISSUER|_SIGNATURE$/.test(error.code ?? '')
 
 const REASONS: readonly (readonly [RegExp, string])[] = [
-  [/^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_)/, 'its certificate is not trusted here'],
+  [/^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_)/, 'its certificate is not trusted'],
   [/^CERT_HAS_EXPIRED$/, 'its certificate has expired'],
   [/^CERT_NOT_YET_VALID$/, 'its certificate is not valid yet'],
-  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, 'its certificate is for another host'],
-  [/^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/, 'it does not speak TLS on this port'],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, 'its certificate does not match the host name'],
+  [/^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/, 'it does not use TLS on this port'],
   [/ALERT_CERTIFICATE_REQUIRED/, 'it requires a client certificate; set ssl.keystore.location'],
-  [/ALERT_(BAD_CERTIFICATE|CERTIFICATE_|UNKNOWN_CA|NO_CERTIFICATE|UNSUPPORTED_CERT)/, 'it refuses our certificate'],
+  [
+    /ALERT_(BAD_CERTIFICATE|CERTIFICATE_|UNKNOWN_CA|NO_CERTIFICATE|UNSUPPORTED_CERT)/,
+    'it rejected the client certificate',
+  ],
   [
     /^ERR_SSL_.*(HANDSHAKE_FAILURE|PROTOCOL_VERSION|NO_CIPHERS|UNSUPPORTED_PROTOCOL)/,
-    'there is no common version or cipher, or it wants a certificate',
+    'there is no common TLS version or cipher suite, or it requires a client certificate',
   ],
   [/^(ECONNRESET|EPIPE)$/, 'it closed the connection during the handshake'],
 ]

@@ -38,7 +38,7 @@ export function readJks(file: Buffer, password: string | undefined): JksEntries 
     .digest()
   const found = file.subarray(data.length)
   if (found.length !== DIGEST_BYTES || (password !== undefined && !timingSafeEqual(found, expected)))
-    throw new KeyStoreError('is a JKS store that was changed, or its password is wrong')
+    throw new KeyStoreError('is a corrupt JKS store, or its password is wrong')
   try {
     return entriesOf(data)
   } catch (error) {
@@ -52,7 +52,7 @@ const bytesOf = (password: string): Buffer => Buffer.from(password, 'utf16le').s
 function entriesOf(data: Buffer): JksEntries {
   let at = 4
   const bytes = (length: number): Buffer => {
-    if (length < 0 || at + length > data.length) throw new RangeError('an entry beyond the end')
+    if (length < 0 || at + length > data.length) throw new RangeError('an entry is truncated')
     at += length
     return data.subarray(at - length, at)
   }
@@ -96,7 +96,7 @@ function openKey(sealed: Buffer, password: string): Buffer {
   const check = createHash('sha1').update(secret).update(key).digest()
   const expected = bytes.subarray(bytes.length - DIGEST_BYTES)
   if (expected.length !== DIGEST_BYTES || !timingSafeEqual(check, expected))
-    throw new KeyStoreError('holds a key with another password (ssl.key.password)')
+    throw new KeyStoreError('holds a key with a different password; set ssl.key.password')
   return key
 }
 

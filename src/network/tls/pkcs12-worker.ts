@@ -47,7 +47,7 @@ export function decodePkcs12(
       return 'exceeds the limit of 1,000,000 key derivation iterations'
     if (/unsupported/i.test(message))
       return 'has an unsupported cipher or entry; copy its key and certificates to a new store with keytool -importkeystore'
-    return 'is refused: it is not a valid PKCS12 store, or its password is wrong or missing'
+    return 'is not a valid PKCS12 store, or its password is wrong or missing'
   }
 }
 

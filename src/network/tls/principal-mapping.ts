@@ -40,7 +40,7 @@ function splitRules(text: string): ('DEFAULT' | Rule)[] {
   while (next.lastIndex < text.length) {
     const start = next.lastIndex
     const found = next.exec(text)
-    if (!found) throw new MappingError(`the rule "${text.slice(start).trim()}" cannot be read`)
+    if (!found) throw new MappingError(`the rule "${text.slice(start).trim()}" is invalid`)
     const [, isDefault, pattern, replacement = '', change] = found
     if (isDefault) rules.push('DEFAULT')
     else if (pattern !== undefined)
@@ -55,10 +55,10 @@ function patternsOf(text: string): Pick<Rule, 'whole' | 'part'> {
     try {
       return { whole: new RegExp(`^(?:${text})$`, flags), part: new RegExp(text, `g${flags}`) }
     } catch (error) {
-      if (flags === '') throw new MappingError(`the pattern "${text}" cannot be read: ${String(error)}`)
+      if (flags === '') throw new MappingError(`the pattern "${text}" is invalid: ${String(error)}`)
     }
   }
-  throw new MappingError(`the pattern "${text}" cannot be read`)
+  throw new MappingError(`the pattern "${text}" is invalid`)
 }
 
 function apply({ whole, part, replacement, change }: Rule, subject: string): string | undefined {

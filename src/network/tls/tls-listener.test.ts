@@ -121,19 +121,22 @@ test('a client that should show a trusted certificate and does not is refused', 
     await assert.rejects(connect(t, required.server.port, trusting(authority, own)), ConnectionError)
     const requested = await listening(t, serverTls(host, authority, { clientAuth: 'requested' }))
     await assert.rejects(connect(t, requested.server.port, trusting(authority, own)), ConnectionError)
-    assert.match(requested.logger.lines.join(), /a client certificate is refused/)
+    assert.match(requested.logger.lines.join(), /rejected a client certificate/)
   }
 })
 
 test('a client trusts what it was told to, for the host that it asked for', async t => {
   const { host, authority, stranger, issue } = world()
   const { server } = await listening(t, serverTls(host, authority))
-  await assert.rejects(connect(t, server.port, trusting(stranger.authority)), failure('tls', /is not trusted here/))
+  await assert.rejects(
+    connect(t, server.port, trusting(stranger.authority)),
+    failure('tls', /its certificate is not trusted/),
+  )
   const dnsLookup = async () => ['127.0.0.1']
   const elsewhere = { host: 'kafka.example', dnsLookup }
   await assert.rejects(
     connect(t, server.port, { ...trusting(authority), ...elsewhere }),
-    failure('tls', /is for another host/),
+    failure('tls', /does not match the host name/),
   )
   assert.ok(await connect(t, server.port, { ...trusting(authority, undefined, false), ...elsewhere }))
   assert.ok(await connect(t, server.port, { ...trusting(authority), host: 'localhost', dnsLookup }))

@@ -81,7 +81,7 @@ test('JKS is read too, with a password of its own for the key', async t => {
   match(String(options.key), /BEGIN PRIVATE KEY/)
   match(String(options.cert), /BEGIN CERTIFICATE/)
   match(String(options.ca), /BEGIN CERTIFICATE/)
-  await rejects(load({ ...properties, 'ssl.key.password': 'hunter2' }), /another password \(ssl.key.password\)/)
+  await rejects(load({ ...properties, 'ssl.key.password': 'hunter2' }), /different password; set ssl.key.password/)
   await rejects(load({ ...properties, 'ssl.keystore.password': 'hunter2' }), /its password is wrong/)
   await rejects(
     load({ ...properties, 'ssl.truststore.password': 'hunter2' }),
@@ -116,12 +116,15 @@ test('what cannot be used is named, with what to do, and without secrets', async
   await refused({}, /ssl.keystore.location, or/)
   await refused({ 'ssl.keystore.location': path('jceks') }, /is a JCEKS file.*keytool -importkeystore/)
   await refused({ 'ssl.keystore.location': path('missing') }, /ssl.keystore.location: cannot read .*ENOENT/)
-  await refused({ 'ssl.keystore.location': path('text'), 'ssl.keystore.type': 'PEM' }, /holds no PEM/)
+  await refused({ 'ssl.keystore.location': path('text'), 'ssl.keystore.type': 'PEM' }, /is not a PEM file/)
   await refused({ 'ssl.keystore.location': path('text'), 'ssl.keystore.type': 'BCFKS' }, /BCFKS is not supported/)
   await refused({ 'ssl.keystore.location': path('cert') }, /one private key/)
-  await refused({ 'ssl.keystore.location': path('text'), 'ssl.keystore.password': 'hunter2' }, /refused/)
-  await refused(chain, /belong together/)
-  await refused({ ...chain, 'ssl.keystore.key': other.key }, /not that of the key/)
+  await refused(
+    { 'ssl.keystore.location': path('text'), 'ssl.keystore.password': 'hunter2' },
+    /is not a valid PKCS12 store/,
+  )
+  await refused(chain, /must be set together/)
+  await refused({ ...chain, 'ssl.keystore.key': other.key }, /does not match the key/)
   await refused(
     { ...chain, 'ssl.keystore.key': encryptedKey(host, 'x'), 'ssl.key.password': 'hunter2' },
     /password is wrong/,
@@ -130,7 +133,7 @@ test('what cannot be used is named, with what to do, and without secrets', async
   const good = { ...chain, 'ssl.keystore.key': host.key }
   await refused({ ...good, 'ssl.truststore.certificates': 'none' }, /holds no certificate/)
   await refused({ ...good, 'ssl.enabled.protocols': 'TLSv9' }, /TLSv9/)
-  await refused({ ...good, 'ssl.cipher.suites': 'TLS_NULL_WITH_NULL_NULL' }, /not known here/)
+  await refused({ ...good, 'ssl.cipher.suites': 'TLS_NULL_WITH_NULL_NULL' }, /is not supported/)
 })
 
 test('a JKS trust store needs no password, and an encrypted PKCS12 store says that it does', async t => {

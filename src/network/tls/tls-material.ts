@@ -49,7 +49,7 @@ export async function loadTlsMaterial(property: PropertyLookup, need: { readonly
   try {
     createSecureContext(options)
   } catch (error) {
-    throw new TlsMaterialError(`the key store or trust store is refused: ${explained(error)}`, { cause: error })
+    throw new TlsMaterialError(`the key store or trust store is invalid: ${explained(error)}`, { cause: error })
   }
   return { options, files }
 }
@@ -62,7 +62,7 @@ async function identityOf(property: PropertyLookup, read: ReadFile): Promise<Sec
   const keyPassword = property('ssl.key.password')
   if (inlineKey !== undefined || inlineChain !== undefined) {
     if (inlineKey === undefined || inlineChain === undefined)
-      throw new TlsMaterialError('ssl.keystore.key and ssl.keystore.certificate.chain belong together')
+      throw new TlsMaterialError('ssl.keystore.key and ssl.keystore.certificate.chain must be set together')
     return pemIdentity([...pemBlocks(inlineKey), ...pemBlocks(inlineChain)], keyPassword, 'ssl.keystore.key')
   }
   const file = await read('ssl.keystore.location')
@@ -181,10 +181,10 @@ function formatOf(file: Buffer, type: string | undefined, what: string): 'PEM' |
   if (isJks(file)) return 'JKS'
   if (file.length >= 4 && file.readUInt32BE(0) === JCEKS_MAGIC)
     throw new TlsMaterialError(
-      `${what}.location is a JCEKS file; make it PKCS12: keytool -importkeystore -srckeystore FILE -srcstoretype JCEKS -destkeystore FILE.p12 -deststoretype PKCS12`,
+      `${what}.location is a JCEKS file; convert it to PKCS12: keytool -importkeystore -srckeystore FILE -srcstoretype JCEKS -destkeystore FILE.p12 -deststoretype PKCS12`,
     )
   if (decodeUserText(file).includes('-----BEGIN ')) return 'PEM'
-  if (name === 'PEM') throw new TlsMaterialError(`${what}.location holds no PEM`)
+  if (name === 'PEM') throw new TlsMaterialError(`${what}.location is not a PEM file`)
   return 'PKCS12'
 }
 
@@ -216,7 +216,7 @@ function ciphersOf(property: PropertyLookup): SecureContextOptions {
   if (suites.length === 0) return {}
   const ciphers = suites.map(suite => {
     const name = openSslCipher(suite)
-    if (name === undefined) throw new TlsMaterialError(`ssl.cipher.suites: "${suite}" is not known here`)
+    if (name === undefined) throw new TlsMaterialError(`ssl.cipher.suites: "${suite}" is not supported`)
     return name
   })
   return { ciphers: ciphers.join(':') }
@@ -229,6 +229,6 @@ function explained(error: unknown): string {
   const text = messageOf(error)
   if (/mac verify failure|bad decrypt|bad password|maybe wrong password|interrupted or cancelled/i.test(text))
     return `the password is wrong or missing (${text})`
-  if (/key values mismatch/i.test(text)) return `the certificate is not that of the key (${text})`
+  if (/key values mismatch/i.test(text)) return `the certificate does not match the key (${text})`
   return text
 }

@@ -93,5 +93,5 @@ test('damaged content is no equality', async () => {
 
 test('a log that gives nothing below its high watermark is refused', async () => {
   const client = { topic: 't', read: async () => ({ records: Buffer.alloc(0), highWatermark: 5 }) }
-  await rejects(factsByFetch(client, 3), /t-3 gives no batch at offset 0, below its high watermark 5/)
+  await rejects(factsByFetch(client, 3), /t-3 returned no batch at offset 0, below its high watermark 5/)
 })

@@ -38,7 +38,7 @@ export async function factsByFetch(
     if (offset >= highWatermark) return facts
     if (read.length === 0)
       throw new DemoError(
-        `${client.topic}-${partition} gives no batch at offset ${offset}, below its high watermark ${highWatermark}`,
+        `${client.topic}-${partition} returned no batch at offset ${offset}, below its high watermark ${highWatermark}`,
       )
   }
 }

@@ -33,7 +33,7 @@ test('what does not go together is refused with words', () => {
   const refused: [Partial<DemoOptions>, RegExp][] = [
     [{ once: true, source: 'a:1', topic: 't' }, /--once .* cannot be combined/],
     [{ once: true, topic: 't' }, /--once .* cannot be combined/],
-    [{ topic: 't' }, /add --source/],
+    [{ topic: 't' }, /requires --source/],
     [{ source: 'a:1' }, /needs --topic/],
     [{ source: 'a:1', topic: '' }, /needs --topic/],
     [{ source: 'a', topic: 't' }, /HOST:PORT .* not "a"/],

@@ -37,8 +37,7 @@ export function planDemo(options: DemoOptions): DemoPlan {
     throw new DemoUsageError(
       '--once kills its source to compare both sides and cannot be combined with --source or --topic',
     )
-  if (source === undefined && topic !== undefined)
-    throw new DemoUsageError('--topic names a topic of your own Kafka: add --source HOST:PORT')
+  if (source === undefined && topic !== undefined) throw new DemoUsageError('--topic requires --source HOST:PORT')
   if (source !== undefined) return planFollow(source, topic)
   if (!once) return { kind: 'live' }
   if (!Number.isSafeInteger(records) || records < 1 || records > RECORDS_MAX)
@@ -56,6 +55,6 @@ function planFollow(source: string, topic: string | undefined): DemoPlan {
       )
   }
   if (topic === undefined || topic.trim() === '')
-    throw new DemoUsageError('--source needs --topic NAME: the topic of your Kafka to mirror')
+    throw new DemoUsageError('--source needs --topic NAME: the source topic to mirror')
   return { kind: 'follow', bootstrap: addresses.join(','), topic: topic.trim() }
 }

@@ -70,5 +70,5 @@ export class DemoStage {
 export async function unexpectedEnd(node: NodeProcess): Promise<never> {
   const reason = await node.ended
   if (node.endExpected) return new Promise(() => {})
-  throw new DemoError(`node ${node.name} has ended (${reason}):\n${await node.logTail()}`)
+  throw new DemoError(`node ${node.name} exited (${reason}):\n${await node.logTail()}`)
 }

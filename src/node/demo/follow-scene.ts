@@ -10,7 +10,7 @@ const LINK = 'source'
 export async function playFollow(stage: DemoStage, source: { bootstrap: string; topic: string }): Promise<void> {
   const { io } = stage
   const { bootstrap, topic } = source
-  io.out(`Lockstep demo: node "east" mirrors ${topic} from ${bootstrap}, which is only read.\n`)
+  io.out(`Lockstep demo: node "east" mirrors ${topic} from ${bootstrap}. Nothing is written to the source.\n`)
   const east = await stage.startNode('east', 1)
   io.out(`  ${nodeLine(east)}\n  data  ${stage.folder}\n`)
   await east.rest.createLink(LINK, bootstrap)

@@ -59,8 +59,8 @@ async function play(
     // Ctrl-C reaches the nodes as well, maybe before us.
     await sleep(stage.clock, SIGNAL_SPREAD_MS, stage.signal)
     if (west.endExpected || stage.signal.aborted) return
-    note = 'West is lost'
-    watch.print(`West has ended (${reason}): fail over with the command above.`)
+    note = 'West is down'
+    watch.print(`West has exited (${reason}): fail over with the command above.`)
   })
   const producing = producer
     .stream({
@@ -70,7 +70,7 @@ async function play(
       signal: stage.signal,
     })
     .then(full => {
-      if (full) note = 'The producer stopped to spare the disk'
+      if (full) note = 'The producer stopped to save disk space'
     })
     .catch(async error => {
       if (stage.signal.aborted || !(await endsSoon(stage, west))) throw error

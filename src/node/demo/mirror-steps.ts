@@ -40,7 +40,7 @@ export async function caughtUp(
     reached = sum
     if (clock.monotonicMs() - movedMs > STALL_MAX_MS)
       throw new DemoError(
-        `the mirror has not moved for ${STALL_MAX_MS / 1000} s (${mirror.mirror_status}, ${reasonOf(mirror)}): ` +
+        `the mirror has made no progress for ${STALL_MAX_MS / 1000} s (${mirror.mirror_status}, ${reasonOf(mirror)}): ` +
           behind
             .map(lag => `partition ${lag.partition} is at ${lag.log_end_offset} of ${endOffsets[lag.partition]}`)
             .join(', '),

@@ -131,11 +131,11 @@ export class NodeProcess {
     void this.#ended.then(reason => {
       end = reason
     })
-    let reasons: readonly string[] = ['REST does not answer']
+    let reasons: readonly string[] = ['the REST API is not responding']
     for (;;) {
       signal.throwIfAborted()
       if (end !== undefined)
-        throw new DemoError(`node ${this.name} ended while starting (${end}):\n${await this.logTail()}`)
+        throw new DemoError(`node ${this.name} exited during startup (${end}):\n${await this.logTail()}`)
       reasons = (await this.rest.notReadyReasons()) ?? reasons
       if (reasons.length === 0) return
       if (clock.monotonicMs() > deadlineMs)

@@ -22,7 +22,7 @@ export class NodeRest {
     try {
       const answer = await fetch(`${this.origin}/readyz`, { signal: AbortSignal.timeout(READY_TIMEOUT_MS) })
       const { reasons } = (await answer.json()) as { reasons?: readonly string[] }
-      return answer.ok ? [] : (reasons ?? [`/readyz answers ${answer.status}`])
+      return answer.ok ? [] : (reasons ?? [`/readyz returned ${answer.status}`])
     } catch {
       return undefined
     }
@@ -72,12 +72,12 @@ export class NodeRest {
       text = await answer.text()
     } catch (error) {
       const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error
-      throw new DemoError(`the node at ${this.origin} does not answer: ${messageOf(cause)}`)
+      throw new DemoError(`the node at ${this.origin} is not responding: ${messageOf(cause)}`)
     }
     if (answer.ok) return text === '' ? undefined : JSON.parse(text)
     const { message, hint } = errorBody(text)
     const Refused = answer.status < 500 ? DemoRefusal : DemoError
-    throw new Refused(message ?? `${method} ${path} was answered with HTTP ${answer.status}`, hint)
+    throw new Refused(message ?? `${method} ${path} returned HTTP ${answer.status}`, hint)
   }
 }
 

@@ -28,12 +28,12 @@ export async function playOnce(stage: DemoStage, records: number): Promise<strin
     say(`${countText(records)} records written to west and mirrored to east; killing west`)
     await west.kill()
     await failOver(stage, { node: east, link: LINK, topic: TOPIC })
-    say('west is dead, east has failed over; comparing')
+    say('west is down, east has failed over; comparing')
     const figures = await compare(stage, { west, east, endOffsets, records })
     return (
       `${countText(records)} records, ${countText(figures.batches)} batches, ${countText(figures.bytes)} bytes ` +
       `mirrored at ${megabytesText((figures.bytes * 1000) / mirroringMs)} MB/s, ` +
-      `${secondsText(clock.monotonicMs() - startedMs)} s in all: source and mirror are equal`
+      `${secondsText(clock.monotonicMs() - startedMs)} s in total: source and mirror are equal`
     )
   }
   return Promise.race([play(), unexpectedEnd(west), unexpectedEnd(east), interrupted(stage.signal)])

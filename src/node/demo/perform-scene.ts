@@ -35,19 +35,19 @@ async function performOn(stage: DemoStage, scene: DemoScene): Promise<number> {
   try {
     const lastLine = await scene.play(stage)
     await stage.close({ keepFolder: false })
-    io.out(`${lastLine ?? `Ended; the data in ${stage.folder} is removed.`}\n`)
+    io.out(`${lastLine ?? `Stopped; the data in ${stage.folder} was removed.`}\n`)
     return EXIT.ok
   } catch (error) {
     if (stage.signal.aborted) {
       await stage.close({ keepFolder: false })
-      io.err(`Interrupted; the data in ${stage.folder} is removed.\n`)
+      io.err(`Interrupted; the data in ${stage.folder} was removed.\n`)
       return scene.endless ? EXIT.ok : EXIT.interrupted
     }
     const keepFolder = !scene.explainsItself(error)
     await stage.close({ keepFolder })
     io.err(`Error: ${messageOf(error)}\n`)
     if (error instanceof DemoError && error.hint !== undefined) io.err(`Hint: ${error.hint}\n`)
-    if (keepFolder) io.err(`The nodes are ended; their logs (node.log) and data are kept in ${stage.folder}\n`)
+    if (keepFolder) io.err(`The nodes were stopped; their logs (node.log) and data are kept in ${stage.folder}\n`)
     return EXIT.failed
   }
 }

@@ -25,7 +25,7 @@ test('in a clone the launcher is used, and the source can be killed', () => {
 })
 
 test('the page comes first', () =>
-  match(readyCommands({ ...places, entry: 'lockstep.ts' })[0] ?? '', /^# in a browser: http:\/\/127\.0\.0\.1:8090\/ /))
+  match(readyCommands({ ...places, entry: 'lockstep.ts' })[0] ?? '', /^# web UI: http:\/\/127\.0\.0\.1:8090\/$/))
 
 test('an installed package uses its binary, and somebody else’s source is left alone', () => {
   deepStrictEqual(

@@ -20,17 +20,17 @@ export function readyCommands(places: CommandPlaces): string[] {
   const cli = `${basename(places.entry).endsWith('.ts') ? './lockstep' : 'lockstep'} --url ${url}`
   const name = shellWord(topic)
   return [
-    `# in a browser: ${url}/ shows all this live, and has every action`,
-    '# what the mirror does, and what is in it',
+    `# web UI: ${url}/`,
+    "# show the mirror's status and records",
     `${cli} mirror list`,
     `${cli} mirror describe ${name} --link ${link}`,
     `kcat -b ${kafka} -C -t ${name} -e`,
     ...(source === undefined
-      ? ['# stop mirroring and make the copy writable']
+      ? ['# stop mirroring and make the topic writable']
       : [
           '# a mirror is read-only: this is refused',
           `echo hello | kcat -b ${kafka} -P -t ${name}`,
-          `# lose ${source.name}, then make the mirror writable`,
+          `# kill ${source.name}, then make the mirror writable`,
           `kill -9 ${source.pid}`,
         ]),
     `${cli} mirror failover ${name} --link ${link} --force --wait`,

@@ -112,6 +112,6 @@ export class TopicClient {
 
 function checkAnswer(errorCode: number | undefined, what: string, detail?: string | null): void {
   if (errorCode === ErrorCode.NONE) return
-  const why = errorCode === undefined ? 'the answer does not name it' : errorName(errorCode)
+  const why = errorCode === undefined ? 'it is missing from the response' : errorName(errorCode)
   throw new DemoError(`${what} failed: ${why}${detail ? ` (${detail})` : ''}`)
 }

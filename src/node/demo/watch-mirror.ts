@@ -74,6 +74,6 @@ export class MirrorWatch {
 const END_NOTE = 'Ctrl-C ends the demo.'
 
 const stoppedNote = ({ status, topic }: MirrorFigures, node: NodeProcess): string[] =>
-  status === 'STOPPED' ? [`On ${node.name} ${topic} is an ordinary topic now: write to it.`] : []
+  status === 'STOPPED' ? [`Topic ${topic} on ${node.name} is now writable.`] : []
 
 const coloured = (): boolean => (process.env['NO_COLOR'] ?? '') === ''

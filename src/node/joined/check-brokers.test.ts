@@ -36,7 +36,7 @@ test('a broker that answers is enough, and those that do not are named', async t
   deepStrictEqual(await check(imageOf(brokerAt(1, port))), { problems: [], warnings: [] })
   const { problems, warnings } = await check(imageOf(brokerAt(1, port), brokerAt(2, 1)))
   deepStrictEqual([problems, warnings.length], [[], 1])
-  match(warnings[0] ?? '', /^broker 2 cannot be reached under its listener PLAINTEXT: .*refused/)
+  match(warnings[0] ?? '', /^broker 2 cannot be reached on its listener PLAINTEXT: .*refused/)
 })
 
 test('where no broker can be reached, or none has the listener, nobody could be followed', async () => {

@@ -23,7 +23,7 @@ export async function checkBrokers(
 ): Promise<BrokersVerdict> {
   const { failures, reached, problems } = await reach(settings, joined, image)
   const unreached = failures.map(
-    ({ id, reason }) => `broker ${id} cannot be reached under its listener ${joined.brokers.name}: ${reason}`,
+    ({ id, reason }) => `broker ${id} cannot be reached on its listener ${joined.brokers.name}: ${reason}`,
   )
   const warnings = aclWarnings(settings, image)
   // One that is down, or about to be, keeps nobody from joining.
@@ -55,6 +55,6 @@ async function reach(
 export function aclWarnings({ authorizer }: Pick<NodeSettings, 'authorizer'>, image: MetadataImage): string[] {
   if (authorizer !== allowAll || image.acls.size === 0) return []
   return [
-    `the cluster has ${image.acls.size} ACLs, and this node would let everybody do everything, and mirrors be written where they are led by Kafka brokers: set authorizer.class.name, super.users and allow.everyone.if.no.acl.found as in the files of the brokers`,
+    `the cluster has ${image.acls.size} ACLs, but this node has no authorizer. It would allow every request, and clients could write to mirrors led by Kafka brokers: set authorizer.class.name, super.users and allow.everyone.if.no.acl.found as on the brokers`,
   ]
 }

@@ -58,7 +58,7 @@ function check(quorum: FakeQuorum, more: Record<string, string> = {}) {
 test('a cluster with all rights and versions can be joined', async t => {
   const report = await check(await cluster(t, everything))
   deepStrictEqual([report?.problems, report?.warnings], [[], []])
-  match(report?.facts.join('\n') ?? '', /metadata.version 30[\s\S]*broker 1001 in the rack \(none\)/)
+  match(report?.facts.join('\n') ?? '', /metadata.version 30[\s\S]*broker 1001 in rack \(none\)/)
 })
 
 test('missing rights are named, and what is needed is told from what helps', async t => {
@@ -79,13 +79,16 @@ test('without a cluster id in the file or the directory the controllers tell it'
   const quorum = await cluster(t, everything)
   const report = await check(quorum, { 'cluster.id': '' })
   deepStrictEqual(report?.problems, [
-    `cluster.id must name the cluster to join: the controllers call it ${quorum.clusterId}`,
+    `cluster.id must name the cluster to join: the controllers report ${quorum.clusterId}`,
   ])
 })
 
 test('another cluster, and one that cannot be reached, are problems', async t => {
   const quorum = await cluster(t, everything)
-  match((await check(quorum, { 'cluster.id': 'QW5vdGhlci1jbHVzdGVyLQ' }))?.problems.join() ?? '', /another cluster/)
+  match(
+    (await check(quorum, { 'cluster.id': 'QW5vdGhlci1jbHVzdGVyLQ' }))?.problems.join() ?? '',
+    /does not belong to cluster/,
+  )
   const places = quorum.places.map(({ host, port }) => `${host}:${port}`).join()
   await quorum.close()
   const report = await check(quorum, { 'controller.quorum.bootstrap.servers': places })

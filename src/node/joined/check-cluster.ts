@@ -93,7 +93,7 @@ const endpointsOf = ({ listeners }: NodeSettings) =>
 /** Registrations name the cluster; an id that is in no file would have to be believed. */
 function withClusterId(report: JoiningReport, ours: string | null): JoiningReport {
   if (ours !== null) return report
-  const told = report.clusterId === undefined ? '' : `: the controllers call it ${report.clusterId}`
+  const told = report.clusterId === undefined ? '' : `: the controllers report ${report.clusterId}`
   return { ...report, problems: [...report.problems, `cluster.id must name the cluster to join${told}`] }
 }
 

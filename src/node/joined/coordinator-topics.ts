@@ -45,9 +45,10 @@ export function controllerOfCoordinators(of: {
   const { controller, connections, logger } = of
   const begin = async ({ name }: NewTopic): Promise<CreatedTopic> => {
     const wanted = wantedFor.get(name)
-    const problem = wanted ? await askBrokers(wanted) : `${name} is no topic of a coordinator`
-    if (problem !== undefined) logger.warn('an internal topic is missing and could not be asked for', { name, problem })
-    const errorMessage = problem ?? 'a Kafka broker has been asked to create it'
+    const problem = wanted ? await askBrokers(wanted) : `${name} is not a coordinator topic`
+    if (problem !== undefined)
+      logger.warn('could not request the creation of a missing internal topic', { name, problem })
+    const errorMessage = problem ?? 'its creation was requested from a Kafka broker'
     const errorCode = ErrorCode.COORDINATOR_NOT_AVAILABLE
     return {
       name,
@@ -61,7 +62,7 @@ export function controllerOfCoordinators(of: {
   }
   /** undefined once one has taken the question, or why nobody did. */
   const askBrokers = async ({ keyType, key, right }: Wanted): Promise<string | undefined> => {
-    let problem = 'no Kafka broker is there'
+    let problem = 'no Kafka broker is available'
     for (const { id } of javaBrokers(controller.image).filter(isActiveBroker)) {
       try {
         const connection = await connections.to(id)

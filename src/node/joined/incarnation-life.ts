@@ -73,5 +73,5 @@ export async function leaveCluster(of: {
   const outcome = await Promise.race([handedOver, sleep(clock, HAND_OVER_MS, settled.signal).then(() => undefined)])
   settled.abort()
   if (outcome === 'handed over') logger.info('the leaderships of this node were handed over')
-  else logger.warn('leaderships move when the session of this node ends', { reason: outcome ?? 'it took too long' })
+  else logger.warn('leaderships will move when the session of this node expires', { reason: outcome ?? 'timed out' })
 }

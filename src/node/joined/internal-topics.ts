@@ -38,7 +38,7 @@ export async function prepareInternalTopics(of: {
     if (missing.length === 0) return
     const nowMs = clock.monotonicMs()
     if (nowMs >= deadlineMs)
-      return logger.warn('internal topics are missing: they may be placed on this node for a moment', { missing })
+      return logger.warn('internal topics are missing and may be placed on this node temporarily', { missing })
     if (nowMs - askedMs >= ASK_AGAIN_MS) {
       askedMs = nowMs
       await controller.createTopics(missing.map(asked), { validateOnly: false }).catch(() => [])

@@ -48,9 +48,12 @@ function clientMetrics(
 ): MetricsSource {
   const registry = new Registry()
   const gauge = (name: string, help: string) => new Gauge({ name: `lockstep_${name}`, help, registers: [registry] })
-  const redirected = gauge('reads_redirected', 'Reads of a partition for which a consumer was sent to a Kafka broker')
-  const served = gauge('reads_served', 'Reads of a partition by consumers that could not be sent away or did not go')
-  const forwarded = gauge('requests_forwarded', 'Requests of clients that were passed on to the controller')
+  const redirected = gauge('reads_redirected', 'Consumer fetches of a partition that were redirected to a Kafka broker')
+  const served = gauge(
+    'reads_served',
+    'Consumer fetches of a partition that could not be redirected or ignored the redirect',
+  )
+  const forwarded = gauge('requests_forwarded', 'Client requests forwarded to the controller')
   return {
     text: () => {
       const now = figures()

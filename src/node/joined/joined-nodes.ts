@@ -28,7 +28,7 @@ export function joinedHealth(of: {
     if (membership.brokerEpoch < 0) return 'this node is not registered with the cluster'
     const known = observer.image.brokers.get(nodeId)
     if (known?.epoch !== membership.brokerEpoch) return 'the registration of this node is not in the metadata yet'
-    if (known.inControlledShutdown) return 'this node is leaving'
+    if (known.inControlledShutdown) return 'this node is shutting down'
     return known.fenced ? 'the controller has fenced this node' : of.rejoining(observer.image)
   }
   const faults = (): string[] => {
@@ -85,6 +85,6 @@ function healthOf(node: LockstepNode, message: string | null): NodeView['health'
 }
 
 function messageOfState({ fenced, inControlledShutdown }: LockstepNode): string | null {
-  if (inControlledShutdown) return 'it has asked the cluster to take its leaderships'
-  return fenced ? 'the cluster has heard nothing of it for a session, or it has asked to be fenced' : null
+  if (inControlledShutdown) return 'it is in controlled shutdown'
+  return fenced ? 'its broker session expired, or it requested fencing' : null
 }

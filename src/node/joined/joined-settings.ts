@@ -91,7 +91,7 @@ function controllerListenerOf(
 ): Omit<PeerListener, 'login'> {
   const name = itemsOf(properties.get('controller.listener.names'))[0]?.toUpperCase()
   if (name === undefined) {
-    problems.push('controller.listener.names must name the listener of the controllers, as in the files of the brokers')
+    problems.push('controller.listener.names must name the controller listener, as on the brokers')
     return { name: '', protocol: 'PLAINTEXT' }
   }
   const protocol = protocolNamed(name, properties.get('listener.security.protocol.map'))

@@ -36,7 +36,7 @@ test('another key, another request, another node, a repetition and an old header
   match(refusal(asked.vouch(request, { client, nodeId: 1003 })), /another node/)
   const header = asked.vouch(request, { client, nodeId: 1002 })
   strictEqual(refusal(header), '')
-  match(refusal(header), /before/)
+  match(refusal(header), /was replayed/)
   const old = asked.vouch(request, { client, nodeId: 1002 })
   void clock.advance(0)
   const [text = ''] = old.split('.')

@@ -74,13 +74,13 @@ export class PeerForwarding implements Forwarding {
     const [text = '', signature = ''] = header.split('.')
     const given = Buffer.from(signature, 'base64url')
     if (!this.#o.signatures.isGenuine(signedPart(text, request), given))
-      return 'the node that passed it on does not have the same lockstep.secret.key.file'
+      return 'the forwarding node has a different lockstep.secret.key.file'
     const vouched = vouchedOf(header)
     const nowMs = this.#o.clock.nowMs()
-    if (!vouched || vouched.to !== this.#o.nodeId) return 'it was meant for another node'
+    if (!vouched || vouched.to !== this.#o.nodeId) return 'the request is addressed to another node'
     if (Math.abs(nowMs - vouched.timeMs) > FRESH_MS)
-      return 'it was passed on too long ago, or clocks differ by a minute'
-    return this.#isNew(signature, nowMs) ? undefined : 'it was passed on before'
+      return 'the forwarded request has expired, or the clocks differ by a minute or more'
+    return this.#isNew(signature, nowMs) ? undefined : 'the forwarded request was replayed'
   }
 
   send(url: string, init: RequestInit): Promise<Response> {

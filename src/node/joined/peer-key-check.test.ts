@@ -51,7 +51,7 @@ async function scene(t: TestContext) {
 test('the same key is fine, another one a problem', async t => {
   const { check, ours, theirs } = await scene(t)
   deepStrictEqual(await check(theirs), {})
-  match((await check(ours)).problem ?? '', /node 1002 does not believe this node: .*lockstep.secret.key.file/)
+  match((await check(ours)).problem ?? '', /node 1002 rejected this node's signature: .*lockstep.secret.key.file/)
   match((await check('/nonexistent/key')).problem ?? '', /lockstep.secret.key.file/)
 })
 
@@ -61,5 +61,5 @@ test('no file beside another node, and a node that does not answer, are warnings
   deepStrictEqual(await check(undefined, [javaBroker(1), lockstepBroker(1001)]), {})
   server.closeAllConnections()
   await new Promise(resolve => server.close(resolve))
-  match((await check(theirs)).warning ?? '', /node 1002 could not be asked/)
+  match((await check(theirs)).warning ?? '', /could not compare secret keys with node 1002/)
 })

@@ -27,7 +27,7 @@ export async function checkPeerKey(
   if (!other) return {}
   if (secretKeyFile === undefined)
     return {
-      warning: `lockstep.secret.key.file is not set, and node ${other.brokerId} is in the cluster already: nodes need the same keys, give this one the file of that one`,
+      warning: `lockstep.secret.key.file is not set, and node ${other.brokerId} is already in the cluster: copy its key file to this node`,
     }
   try {
     const { ofRequests: signatures } = await nodeSignatures(settings)
@@ -53,11 +53,11 @@ async function askNode(other: LockstepNode, forwarding: Pick<Forwarding, 'vouch'
     })
     if (status !== UNAUTHORIZED) return {}
     return {
-      problem: `node ${brokerId} does not believe this node: all nodes of a cluster need the same keys in lockstep.secret.key.file (or clocks differ by a minute)`,
+      problem: `node ${brokerId} rejected this node's signature: all nodes need the same keys in lockstep.secret.key.file, and clocks within a minute of each other`,
     }
   } catch (error) {
     return {
-      warning: `node ${brokerId} could not be asked at ${restUrlOf(other)} whether it has the same key: ${messageOf(error)}`,
+      warning: `could not compare secret keys with node ${brokerId} at ${restUrlOf(other)}: ${messageOf(error)}`,
     }
   }
 }

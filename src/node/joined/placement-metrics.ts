@@ -17,9 +17,15 @@ export function placementMetrics({ evictor, watch, javaReplicas }: PlacementFigu
     new Gauge({ name: `lockstep_${name}`, help, labelNames, registers: [registry] })
   const counter = (name: string, help: string, labelNames: string[] = []) =>
     new Counter({ name: `lockstep_${name}`, help, labelNames, registers: [registry] })
-  const foreign = gauge('foreign_partitions', 'Partitions on Lockstep nodes that are neither mirrors nor of Lockstep')
-  const evicted = counter('foreign_partitions_moved_total', 'Foreign partitions that left since the start')
-  const failures = counter('foreign_partition_failures_total', 'Attempts to move foreign partitions away that failed')
+  const foreign = gauge(
+    'foreign_partitions',
+    "Partitions on Lockstep nodes that belong to neither mirrors nor Lockstep's internal topics",
+  )
+  const evicted = counter(
+    'foreign_partitions_moved_total',
+    'Foreign partitions moved off Lockstep nodes since the node started',
+  )
+  const failures = counter('foreign_partition_failures_total', 'Failed attempts to reassign foreign partitions')
   const misplaced = gauge(
     'mirror_partitions_misplaced',
     'Mirror partitions that are not led by their preferred Lockstep node, by condition: LED_BY_KAFKA needs attention if it lasts',
@@ -30,10 +36,10 @@ export function placementMetrics({ evictor, watch, javaReplicas }: PlacementFigu
     'Number of times that a mirror partition became misplaced',
     ['condition'],
   )
-  const returned = counter('mirror_leaderships_returned_total', 'Leaderships that this node took back from others')
+  const returned = counter('mirror_leaderships_returned_total', 'Partition leaderships that this node regained')
   const javaIsr = gauge(
     'mirror_java_isr',
-    'Kafka brokers in the ISR of the worst partition of a mirror, of those partitions that this node leads',
+    'Minimum number of Kafka brokers in the ISR, over the partitions of a mirror that this node leads',
     ['topic'],
   )
   const belowMin = gauge(

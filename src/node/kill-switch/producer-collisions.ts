@@ -166,7 +166,7 @@ export async function skipProducerIds(cluster: HostCluster, highest: bigint): Pr
 function takeProducerId(cluster: HostCluster, broker: number): Promise<bigint> {
   return cluster.retrying(async () => {
     const response = await cluster.send(broker, InitProducerIdApi, { transactionalId: null, transactionTimeoutMs: -1 })
-    checkResult(response, 'take a producer id')
+    checkResult(response, 'allocate a producer id')
     return response.producerId
   })
 }

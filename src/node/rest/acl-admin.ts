@@ -74,7 +74,7 @@ const filterOf = (filter: AclViewFilter): AclFilter => ({
 
 function numberOf(field: string, word: string, words: Words): number {
   const number = new Map(Object.entries(words)).get(word.toUpperCase())
-  if (number === undefined) throw invalid(`${field} cannot be "${word}"; it is one of ${Object.keys(words).join(', ')}`)
+  if (number === undefined) throw invalid(`${field} cannot be "${word}"; use one of ${Object.keys(words).join(', ')}`)
   return number
 }
 

@@ -186,7 +186,7 @@ test('the users file holds passwords or hashes, and is read again when it change
 test('what a users file gets wrong is told by line, without what is in it', () => {
   throws(() => parseUsers('a: b\nsecret'), /^RangeError: line 2 is not of the form user: password$/)
   throws(() => parseUsers('a: scrypt:1:2'), /line 1 is not of the form scrypt/)
-  throws(() => parseUsers('a: b\na: c'), /line 2 names a user/)
+  throws(() => parseUsers('a: b\na: c'), /line 2 has a duplicate user/)
 })
 
 test('over https a client certificate names the client, by the rules; a stranger is refused', async t => {

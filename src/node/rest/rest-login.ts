@@ -49,7 +49,7 @@ export class RestLogin implements Login {
   async identify({ authorization, socket, address }: ShownIdentity): Promise<LoginResult> {
     if (authorization === undefined) return this.#byCertificate(socket)
     const given = credentialsOf(authorization)
-    if (!given) return { kind: 'refused', reason: 'only HTTP Basic is understood' }
+    if (!given) return { kind: 'refused', reason: 'only HTTP Basic authentication is supported' }
     const { passwords, clock, logger } = this.#options
     if (this.#failures.isLimited(address) || passwords.isBusy) return LIMITED
     const sinceMs = clock.monotonicMs()
@@ -59,7 +59,7 @@ export class RestLogin implements Login {
     }
     const count = await this.#failures.failed(address, sinceMs)
     // Each power of two: a guesser must not fill the log. The name is left out, it may be a password in the wrong field.
-    if ((count & (count - 1)) === 0) logger.warn('logins to REST fail', { address, failures: count })
+    if ((count & (count - 1)) === 0) logger.warn('REST authentication failed', { address, failures: count })
     return REFUSED
   }
 

@@ -38,10 +38,10 @@ export function restSettings(
   const advertisedUrl = texts.advertised?.replace(/\/$/, '')
   if (!local && !allowAnonymous && usersFile === undefined && authorizer === allowAll)
     say.problems.push(
-      `rest.listeners: ${host} is not a loopback address, and anybody who can log in could do everything; set authorizer.class.name or rest.users, or rest.allow.anonymous=true`,
+      `rest.listeners: ${host} is not a loopback address, and every authenticated user would have full access; set authorizer.class.name or rest.users, or rest.allow.anonymous=true`,
     )
   if (!local && !tls && !allowAnonymous)
-    say.warnings.push(`rest.listeners: passwords travel to ${host} in the clear; use https`)
+    say.warnings.push(`rest.listeners: passwords are sent to ${host} unencrypted; use https`)
   return {
     endpoint: { name: 'REST', host, port, protocol: tls ? 'SSL' : 'PLAINTEXT' },
     usersFile,

@@ -25,7 +25,7 @@ export function parseUsers(text: string): ReadonlyMap<string, string> {
     const secret = line.slice(at + 1).trim()
     const problem = at < 0 || user === '' || secret === '' ? 'is not of the form user: password' : problemOf(secret)
     if (problem) problems.push(`line ${index + 1} ${problem}`)
-    else if (users.has(user)) problems.push(`line ${index + 1} names a user that an earlier line names`)
+    else if (users.has(user)) problems.push(`line ${index + 1} has a duplicate user`)
     users.set(user, secret)
   }
   if (problems.length > 0) throw new RangeError(problems.slice(0, PROBLEMS_MAX).join('; '))
@@ -81,9 +81,12 @@ export class UsersFile {
       if (stamp === this.#stamp) return
       this.#stamp = stamp
       this.#users = parseUsers(await readUserText(this.#path))
-      this.#logger.info('the users of REST were read anew', { users: this.#users.size })
+      this.#logger.info('reloaded the REST users', { users: this.#users.size })
     } catch (error) {
-      this.#logger.error('the users of REST stay as they were', { file: this.#path, reason: messageOf(error) })
+      this.#logger.error('could not reload the REST users; keeping the previous ones', {
+        file: this.#path,
+        reason: messageOf(error),
+      })
     }
   }
 }

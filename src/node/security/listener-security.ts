@@ -43,7 +43,9 @@ function classProblems({ value }: ListenerProperties, texts: ReadonlyMap<string,
   )
   return [...DECIDING_CLASSES, ...given].flatMap(name => {
     const text = value(name)
-    return text === undefined || text.startsWith('org.apache.kafka.') ? [] : `${name}: ${text} cannot be run here`
+    return text === undefined || text.startsWith('org.apache.kafka.')
+      ? []
+      : `${name}: ${text} is not supported, because Lockstep cannot load Java classes`
   })
 }
 

@@ -80,7 +80,7 @@ test('a key file that changes is loaded anew, one that is broken is told and lef
   await looks()
   await looks()
   equal(changes.length, 1)
-  const errors = logger.lines.filter(line => line.includes('stays as it was'))
+  const errors = logger.lines.filter(line => line.includes('keeping the previous one'))
   equal(errors.length, 1)
   const third = await write()
   await looks()

@@ -104,10 +104,13 @@ export class ListenersSecurity implements ImageSubscriber {
         if (loaded.files.join() !== files.join()) secured.stamp = await stampOf(loaded.files, this.#texts)
         secured.files = loaded.files
         listening.changeSecurity(loaded.security)
-        logger.info('the security of a listener was loaded anew', { listener: endpoint.name })
+        logger.info('reloaded the security configuration of a listener', { listener: endpoint.name })
       } catch (error) {
         const reason = messageOf(error)
-        logger.error('the security of a listener stays as it was', { listener: endpoint.name, reason })
+        logger.error('could not reload the security configuration of a listener; keeping the previous one', {
+          listener: endpoint.name,
+          reason,
+        })
       }
     }
   }

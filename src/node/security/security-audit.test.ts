@@ -15,7 +15,7 @@ for (const [name, value, problem] of [
   ['listener.name.ssl.oauth.sasl.oauthbearer.expected.issuer', 'a', /would be ignored/],
   ['listener.name.rest.ssl.client.auth', 'required', /does not use TLS/],
   ['listener.name.ssl.ssl.client.auth', 'true', /must be one of required/],
-  ['sasl.oauthbearer.jwt.validator.class', 'org.example.Strict', /cannot be run here/],
+  ['sasl.oauthbearer.jwt.validator.class', 'org.example.Strict', /cannot load Java classes/],
   ['config.providers.file.param.allowed.path', '/a', /is unknown/],
   ['config.providers.file.param.allowed.paths', 'a', /absolute paths/],
   ['config.providers.env.param.allowlist.pattern', '*', /regular expression/],

@@ -94,7 +94,7 @@ export function checkMagicAndSize(buffer: Buffer, position: number): void {
   if (sizeBytes < HEADER_BYTES) {
     throw new BatchError(
       'invalid-size',
-      `batch at byte ${position} says it has ${sizeBytes} bytes, fewer than its ${HEADER_BYTES}-byte header`,
+      `batch at byte ${position} declares ${sizeBytes} bytes, fewer than its ${HEADER_BYTES}-byte header`,
     )
   }
 }

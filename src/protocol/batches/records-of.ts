@@ -41,15 +41,15 @@ export function* recordsIn(
   const itemsMax = limits.itemsMax ?? ITEMS_MAX
   const appendTime = usesLogAppendTime(header) ? header.maxTimestamp : undefined
   if (header.recordCount < 0)
-    throw new BatchError('invalid-records', `the batch says it has ${header.recordCount} records`)
+    throw new BatchError('invalid-records', `the batch declares ${header.recordCount} records`)
   for (let index = 0; index < header.recordCount; index++) {
     if (cursor.atEnd) {
-      throw new BatchError('invalid-records', `the batch says ${header.recordCount} records and holds ${index}`)
+      throw new BatchError('invalid-records', `the batch declares ${header.recordCount} records but contains ${index}`)
     }
     yield readRecord(cursor, header, { appendTime, itemsMax })
   }
   if (!cursor.atEnd) {
-    throw new BatchError('invalid-records', `bytes are left behind the ${header.recordCount} records of the batch`)
+    throw new BatchError('invalid-records', `unexpected bytes follow the ${header.recordCount} records of the batch`)
   }
 }
 
@@ -95,7 +95,7 @@ function readRecord(
 function readHeaders(cursor: RecordCursor, itemsMax: number): readonly RecordHeader[] {
   const count = cursor.varint()
   if (count === 0) return NO_HEADERS
-  if (count < 0) throw new BatchError('invalid-records', `a record says it has ${count} headers`)
+  if (count < 0) throw new BatchError('invalid-records', `a record declares ${count} headers`)
   if (count > itemsMax) throw tooManyItems(itemsMax)
   const headers: RecordHeader[] = []
   for (let index = 0; index < count; index++) headers.push({ key: cursor.text(), value: cursor.nullableBytes() })

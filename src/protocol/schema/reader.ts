@@ -212,7 +212,7 @@ export class Reader {
 
   #present(length: number): number {
     if (length < 0)
-      throw this.failure('malformed', length === -1 ? 'null where none may be' : `negative length ${length}`)
+      throw this.failure('malformed', length === -1 ? 'null in a non-nullable field' : `negative length ${length}`)
     return length
   }
 

@@ -31,7 +31,7 @@ export async function takeAnswer(
     return 0
   }
   if (answer.errorCode !== ErrorCode.NONE)
-    throw new PartitionUnavailable(answer.errorCode, `the leader answers ${errorName(answer.errorCode)}`)
+    throw new PartitionUnavailable(answer.errorCode, `the leader returned ${errorName(answer.errorCode)}`)
   const { epoch, endOffset } = answer.divergingEpoch
   if (epoch !== UNKNOWN || endOffset !== -1n) {
     await partition.truncateTo(divergence(partition.log, { epoch, endOffset: offsetFromWire(endOffset) }), from)

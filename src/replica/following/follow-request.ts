@@ -53,12 +53,12 @@ export async function fetchFrom(
   const { limits, signal } = by
   const version = connection.versionFor(FetchApi.request.apiKey, FETCH_VERSIONS)
   if (version === undefined)
-    throw new ConnectionError('unsupported-version', 'the leader does not serve Fetch 13 to 18')
+    throw new ConnectionError('unsupported-version', 'the leader does not support Fetch versions 13 to 18')
   const request = fetchRequest(asked, { ...by, version })
   const timeoutMs = limits.waitMs + TIMEOUT_MS
   const { response, release } = await connection.send(FetchApi, request, { version, timeoutMs, signal })
   if (response.errorCode !== ErrorCode.NONE)
-    throw new ConnectionError('protocol', `the leader answers Fetch with ${errorName(response.errorCode)}`)
+    throw new ConnectionError('protocol', `Fetch from the leader failed with ${errorName(response.errorCode)}`)
   const byKey = new Map(asked.map(({ partition }) => [`${partition.topicId}:${partition.index}`, partition]))
   const answers = new Map<FollowedPartition, PartitionAnswer>()
   for (const { topicId, partitions } of response.responses)
@@ -77,7 +77,8 @@ export async function leaderOffset(
 ): Promise<number> {
   const { topic, index, name } = partition
   const version = connection.versionFor(ListOffsetsApi.request.apiKey, LIST_OFFSETS_VERSIONS)
-  if (version === undefined) throw new ConnectionError('unsupported-version', 'the leader does not serve ListOffsets 4')
+  if (version === undefined)
+    throw new ConnectionError('unsupported-version', 'the leader does not support ListOffsets version 4')
   const asked = { partitionIndex: index, currentLeaderEpoch: from.leaderEpoch, timestamp: offsetSpec[ask.which] }
   const { response } = await connection.send(
     ListOffsetsApi,
@@ -90,9 +91,9 @@ export async function leaderOffset(
     { version, timeoutMs: TIMEOUT_MS, signal: ask.signal },
   )
   const answer = response.topics[0]?.partitions[0]
-  if (!answer) throw new ConnectionError('protocol', `the leader does not answer ListOffsets of ${name}`)
+  if (!answer) throw new ConnectionError('protocol', `the leader's ListOffsets response omits ${name}`)
   if (answer.errorCode !== ErrorCode.NONE)
-    throw new PartitionUnavailable(answer.errorCode, `${name}: the leader answers ${errorName(answer.errorCode)}`)
+    throw new PartitionUnavailable(answer.errorCode, `${name}: the leader returned ${errorName(answer.errorCode)}`)
   return offsetFromWire(answer.offset)
 }
 

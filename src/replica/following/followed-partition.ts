@@ -95,7 +95,7 @@ export class FollowedPartition extends Replica {
     await this.writes.run(async () => {
       this.assertAvailable()
       if (this.leaderEpoch !== from.leaderEpoch)
-        throw new PartitionUnavailable(ErrorCode.FENCED_LEADER_EPOCH, `${this.name} has another leader epoch by now`)
+        throw new PartitionUnavailable(ErrorCode.FENCED_LEADER_EPOCH, `the leader epoch of ${this.name} has changed`)
       await work()
       this.changed()
     })

@@ -114,7 +114,7 @@ export class LeaderFetcher {
       await forEachBounded(asked, PARALLEL_APPENDS, async one => {
         const answer = answers.get(one.partition)
         if (answer) await this.#take(connection, one, answer)
-        else this.#delay(one.partition, 'the leader does not answer for it')
+        else this.#delay(one.partition, "the leader's response omits the partition")
       })
     } finally {
       release()
@@ -131,7 +131,7 @@ export class LeaderFetcher {
         offset: (one, which) => leaderOffset(connection, one, { which, brokerId, signal }),
       })
       if (partition.tellProblem(undefined))
-        this.#logger.info('a partition is followed again', { partition: partition.name })
+        this.#logger.info('replication of a partition has resumed', { partition: partition.name })
       if (bytes === 0) return
       this.#o.flushSoon(partition)
       // Who brought data comes last next time.
@@ -156,7 +156,7 @@ export class LeaderFetcher {
     if (this.#partitions.has(partition))
       this.#partitions.set(partition, this.#o.clock.monotonicMs() + this.#o.backoffMs)
     if (partition.tellProblem(problem))
-      this.#logger.warn('a partition cannot be followed at present', { partition: partition.name, problem })
+      this.#logger.warn('cannot replicate a partition', { partition: partition.name, problem })
   }
 
   /** Until a partition comes, or one has waited long enough. */
@@ -188,6 +188,6 @@ export class LeaderFetcher {
     this.#connection = undefined
     const problem = messageOf(error)
     const isNews = due.filter(partition => partition.tellProblem(problem)).length > 0
-    if (isNews) this.#logger.warn('a leader cannot be followed at present', { partitions: due.length, problem })
+    if (isNews) this.#logger.warn('cannot fetch from a leader', { partitions: due.length, problem })
   }
 }

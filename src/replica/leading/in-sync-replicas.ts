@@ -76,12 +76,15 @@ export class InSyncReplicas {
     const follower = this.#followers.get(replicaId)
     // Kafka's choice: our image may be behind, so it shall ask again.
     if (!follower)
-      throw new PartitionUnavailable(ErrorCode.UNKNOWN_LEADER_EPOCH, `broker ${replicaId} is no replica here`)
+      throw new PartitionUnavailable(
+        ErrorCode.UNKNOWN_LEADER_EPOCH,
+        `broker ${replicaId} is not a replica of the partition`,
+      )
     const known = this.#context.brokerEpoch(replicaId)
     if (brokerEpoch !== -1 && known !== undefined && known > brokerEpoch)
       throw new PartitionUnavailable(
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
-        `broker ${replicaId} fetches under epoch ${brokerEpoch}, but is registered under ${known}`,
+        `broker ${replicaId} fetched with epoch ${brokerEpoch}, but is registered with epoch ${known}`,
       )
     follower.fetched(fetch, { endOffset: logEndOffset, nowMs: this.#context.nowMs() })
   }

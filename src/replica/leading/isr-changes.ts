@@ -90,7 +90,7 @@ export class IsrChanges {
       )
     } catch (error) {
       if (this.#closing.signal.aborted) return []
-      this.#logger.warn('ISR changes cannot be asked for at present', {
+      this.#logger.warn('cannot send ISR changes to the controller', {
         partitions: asked.length,
         reason: messageOf(error),
       })
@@ -118,15 +118,15 @@ export class IsrChanges {
     }
     const error = errorName(errorCode)
     if (REFUSED.has(errorCode)) {
-      this.#logger.info('the controller refused an ISR', { ...fields, error })
+      this.#logger.info('the controller rejected an ISR change', { ...fields, error })
       partition.isrRefused(proposal)
       return false
     }
     if (IMAGE_WILL_TELL.has(errorCode)) {
-      this.#logger.info('an ISR was asked for with an older image than the controller has', { ...fields, error })
+      this.#logger.info('an ISR change was based on stale metadata', { ...fields, error })
       return false
     }
-    this.#logger.warn('an ISR change failed and is asked for again', { ...fields, error })
+    this.#logger.warn('an ISR change failed and will be retried', { ...fields, error })
     return partition.isrProposal === proposal
   }
 }

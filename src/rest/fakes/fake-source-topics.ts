@@ -19,7 +19,7 @@ export class FakeSourceTopics implements SourceTopicsApi {
     which: { readonly sourceTopic: string } | { readonly mirrorTopic: string },
   ): Promise<TopicExplanation> {
     const sourceTopicName = 'sourceTopic' in which ? which.sourceTopic : which.mirrorTopic
-    const detail = 'No INCLUDE filter matches it.'
+    const detail = 'No INCLUDE filter matches the topic.'
     return {
       linkName,
       sourceTopicName,

@@ -87,7 +87,7 @@ function configRoutes(app: RestApp, context: RestContext): void {
     `${CLUSTER}/broker-configs`,
     {
       schema: {
-        summary: 'List configs that are set for all brokers',
+        summary: 'List cluster-wide broker configs',
         tags: ['cluster'],
         params: ClusterParams,
         response: { 200: ClusterConfigDataList, ...commonErrors },

@@ -29,7 +29,7 @@ function readRoute(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: 'List ACLs that a filter matches',
+        summary: 'List ACLs that match a filter',
         tags: ['acls'],
         params: ClusterParams,
         querystring: AclFilterQuery,
@@ -49,7 +49,7 @@ function createRoutes(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: 'Create an ACL; one that exists already is no error',
+        summary: 'Create an ACL; succeeds if it already exists',
         tags: ['acls'],
         params: ClusterParams,
         body: CreateAclBody,
@@ -87,7 +87,7 @@ function deleteRoute(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: 'Delete the ACLs that a filter matches; what is not narrowed has to be said: ANY',
+        summary: 'Delete ACLs that match a filter; use ANY explicitly to match all values of a field',
         tags: ['acls'],
         params: ClusterParams,
         querystring: DeleteAclsQuery,

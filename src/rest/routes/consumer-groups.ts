@@ -133,7 +133,7 @@ function assignmentRoutes(app: RestApp, context: RestContext): void {
     `${ROOT}/consumers/:consumer_id/assignments`,
     {
       schema: {
-        summary: 'List what a member of a consumer group was assigned',
+        summary: 'List assignments of a consumer group member',
         tags: ['consumer groups'],
         params: ConsumerParams,
         response: { 200: ConsumerAssignmentDataList, ...commonErrors },
@@ -154,7 +154,7 @@ function assignmentRoutes(app: RestApp, context: RestContext): void {
     `${ROOT}/consumers/:consumer_id/assignments/:topic_name/partitions/:partition_id`,
     {
       schema: {
-        summary: 'Describe one assignment of a member of a consumer group',
+        summary: 'Describe one assignment of a consumer group member',
         tags: ['consumer groups'],
         params: AssignmentParams,
         response: { 200: ConsumerAssignmentData, ...commonErrors },

@@ -27,7 +27,7 @@ function listRoute(app: RestApp, context: RestContext): void {
     `${ROOT}/lags`,
     {
       schema: {
-        summary: 'List lags of a consumer group: what it has committed, and how far the partitions have come',
+        summary: 'List committed offsets, log end offsets and lags of a consumer group',
         tags: ['consumer groups'],
         params: GroupParams,
         response: { 200: ConsumerLagDataList, ...commonErrors },
@@ -73,7 +73,7 @@ function summaryRoute(app: RestApp, context: RestContext): void {
     `${ROOT}/lag-summary`,
     {
       schema: {
-        summary: 'The largest and the total lag of a consumer group; 404 where it has committed nothing',
+        summary: 'Get the maximum and total lag of a consumer group; 404 if it has no committed offsets',
         tags: ['consumer groups'],
         params: GroupParams,
         response: { 200: ConsumerGroupLagSummaryData, ...commonErrors },

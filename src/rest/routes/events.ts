@@ -18,7 +18,7 @@ export function eventRoutes(app: RestApp, context: RestContext): void {
     {
       schema: {
         summary:
-          'Server-sent events: states of mirrors, errors of tasks, states of links, samples of lags. Last-Event-ID resumes while its event is kept; if not, an event "missed" says so',
+          'Stream mirror states, task errors, link states and lag samples as server-sent events. Last-Event-ID resumes the stream; a "missed" event reports that the id has expired',
         tags: ['events'],
         params: ClusterParams,
         querystring: Type.Object({
@@ -66,8 +66,7 @@ export function eventRoutes(app: RestApp, context: RestContext): void {
 const missed = (timeMs: number): LinkEngineEvent => ({
   type: 'missed',
   time_ms: timeMs,
-  message:
-    'Events behind Last-Event-ID are not kept any more, or it is of another run of the node: read the state anew.',
+  message: 'Events after Last-Event-ID have expired, or the node has restarted. Read the current state again.',
 })
 
 /** For one listener: which topics its samples of lags name. With thousands of mirrors most figures stay as they are. */

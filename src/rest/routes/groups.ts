@@ -13,7 +13,7 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
     `${LINK}/groups`,
     {
       schema: {
-        summary: 'Offsets of groups as the last rounds of the sync found them, by group, topic and partition',
+        summary: 'List group offsets and their sync status, by group, topic and partition',
         tags: ['links'],
         params: LinkParams,
         response: { 200: LinkGroupDataList, ...commonErrors },

@@ -7,11 +7,13 @@ import { describeCluster } from '../ports.ts'
 import { Flag } from '../schemas/envelope.ts'
 
 export function healthRoutes(app: RestApp, context: RestContext): void {
-  app.get('/healthz', { schema: { summary: 'The process is up', tags: ['node'] } }, () => ({ status: 'up' }))
+  app.get('/healthz', { schema: { summary: 'Check that the process is running', tags: ['node'] } }, () => ({
+    status: 'up',
+  }))
 
   app.get(
     '/readyz',
-    { schema: { summary: 'Metadata and link state are caught up', tags: ['node'] } },
+    { schema: { summary: 'Check that metadata and link state are caught up', tags: ['node'] } },
     (_request, reply) => {
       const reasons = context.health.notReadyReasons()
       if (reasons.length > 0) reply.status(503).header('retry-after', '1')
@@ -23,7 +25,7 @@ export function healthRoutes(app: RestApp, context: RestContext): void {
     '/metrics',
     {
       schema: {
-        summary: 'Figures in Prometheus text form; per_partition=false joins those of partitions to those of topics',
+        summary: 'Get metrics in the Prometheus text format; per_partition=false aggregates them by topic',
         tags: ['node'],
         querystring: Type.Object({ per_partition: Flag }),
       },
@@ -37,5 +39,5 @@ export function healthRoutes(app: RestApp, context: RestContext): void {
     },
   )
 
-  app.get('/openapi.json', { schema: { summary: 'This API as OpenAPI', tags: ['node'] } }, () => app.swagger())
+  app.get('/openapi.json', { schema: { summary: 'Get the OpenAPI document', tags: ['node'] } }, () => app.swagger())
 }

@@ -9,7 +9,7 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
     '/kafka/v3/clusters/:cluster_id/links/:link_name/acls',
     {
       schema: {
-        summary: 'List the ACLs of this cluster that the link created and keeps in step',
+        summary: 'List the ACLs that the link created and keeps in sync',
         tags: ['links'],
         params: LinkParams,
         response: { 200: LinkAclDataList, ...commonErrors },

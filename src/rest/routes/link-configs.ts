@@ -71,7 +71,7 @@ function batchRoute(app: RestApp, context: RestContext): void {
     `${ROOT}::alter`,
     {
       schema: {
-        summary: 'Change properties of a link, all or none',
+        summary: 'Change link properties atomically',
         tags: ['links'],
         params: LinkParams,
         querystring: Type.Object({ validate_only: Flag, report: Flag }),

@@ -15,7 +15,7 @@ export function linkPreflightRoutes(app: RestApp, context: RestContext): void {
     '/kafka/v3/clusters/:cluster_id/links::preflight',
     {
       schema: {
-        summary: 'Check what the creation of a link would check',
+        summary: 'Run the link creation checks without creating the link',
         tags: ['links'],
         params: ClusterParams,
         querystring: Type.Object({ link_name: Type.Optional(Type.String({ minLength: 1 })) }),

@@ -15,7 +15,7 @@ export function nodeRoutes(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: 'List Lockstep nodes: mode, version, what they lead, health',
+        summary: 'List Lockstep nodes: mode, version, partitions led, health',
         tags: ['node'],
         params: ClusterParams,
         response: { 200: NodeDataList, ...commonErrors },
@@ -31,7 +31,7 @@ export function nodeRoutes(app: RestApp, context: RestContext): void {
     `${ROOT}/:node_id`,
     {
       schema: {
-        summary: 'Remove a node that has joined the cluster, has stopped for good and holds no partitions any more',
+        summary: 'Unregister a permanently stopped node that hosts no partitions (joined mode only)',
         tags: ['node'],
         params: NodeParams,
         response: { 204: Type.Null(), ...commonErrors },

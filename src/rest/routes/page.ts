@@ -30,10 +30,10 @@ const HEADERS = {
 }
 
 const NOT_BUILT =
-  'The page of this node was not built. "npm start", "npm test" and "./lockstep server" build it; the API is at /openapi.json.\n'
+  'The web UI was not built. "npm start", "npm test" and "./lockstep server" build it; the API is at /openapi.json.\n'
 
 export function pageRoutes(app: RestApp, { page }: RestContext): void {
-  app.get('/', { schema: { summary: "The operator's page", tags: ['node'] } }, (request, reply) => {
+  app.get('/', { schema: { summary: 'Get the web UI', tags: ['node'] } }, (request, reply) => {
     const file = page?.get('index.html')
     if (!file) return reply.status(404).type('text/plain; charset=utf-8').send(NOT_BUILT)
     // It names its files by their content: a new version is seen at once, and the rest comes from the browser's store.
@@ -44,7 +44,7 @@ export function pageRoutes(app: RestApp, { page }: RestContext): void {
     `${PAGE_ASSETS}:name`,
     {
       schema: {
-        summary: "A file of the operator's page",
+        summary: 'Get a static file of the web UI',
         tags: ['node'],
         params: Type.Object({ name: Type.String() }),
       },

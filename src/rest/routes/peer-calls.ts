@@ -12,7 +12,8 @@ export function peerCallRoutes(app: RestApp, { peerCalls, forwarding }: RestCont
     { schema: { hide: true, params: Type.Object({ call: Type.String() }) } },
     async request => {
       const nodeId = vouchingNode(request, forwarding)
-      if (nodeId === undefined) throw restError('LOGIN_REFUSED', { reason: 'only nodes of this cluster may ask this' })
+      if (nodeId === undefined)
+        throw restError('LOGIN_REFUSED', { reason: 'only nodes of this cluster may call this route' })
       return await peerCalls.answer(request.params.call, request.body, nodeId)
     },
   )

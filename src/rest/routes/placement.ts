@@ -27,7 +27,8 @@ function readRoute(app: RestApp, context: RestContext): void {
     `${CLUSTER}/placement`,
     {
       schema: {
-        summary: 'Partitions that are not where they belong: foreign ones on Lockstep nodes, mirrors that others lead',
+        summary:
+          'List misplaced partitions: foreign partitions on Lockstep nodes, and mirrors not led by their preferred node',
         tags: ['node'],
         params: ClusterParams,
         response: { 200: PlacementData, ...commonErrors },
@@ -67,7 +68,7 @@ function moveRoute(app: RestApp, context: RestContext): void {
     `${CLUSTER}/links/:link_name/mirrors::move`,
     {
       schema: {
-        summary: 'Let another Lockstep node lead mirrors; whoever led them stands in for it',
+        summary: 'Move the leadership of mirrors to another Lockstep node; the old leader becomes the standby',
         tags: ['mirrors'],
         params: LinkParams,
         querystring: Dry,
@@ -100,7 +101,7 @@ function nodeRoutes(app: RestApp, context: RestContext): void {
     `${CLUSTER}/nodes/:node_id(^\\d+)::drain`,
     {
       schema: {
-        summary: 'Move everything away from a Lockstep node, which gets no new mirrors until it is resumed',
+        summary: 'Move all partitions off a Lockstep node and place no new mirrors on it until it is resumed',
         tags: ['node'],
         params: NodeParams,
         querystring: Dry,
@@ -125,7 +126,7 @@ function nodeRoutes(app: RestApp, context: RestContext): void {
     `${CLUSTER}/nodes/:node_id(^\\d+)::resume`,
     {
       schema: {
-        summary: 'Let a drained Lockstep node have new mirrors again',
+        summary: 'Allow new mirrors on a drained Lockstep node',
         tags: ['node'],
         params: NodeParams,
         response: { 204: Type.Null(), 409: commonErrors[400], ...commonErrors },

@@ -16,7 +16,7 @@ async function withApp() {
 
 test('topics of a source are listed with the code and the message of what is in the way', async () => {
   await using scene = await withApp()
-  const reason = { reason: 'NOT_INCLUDED', message: 'No INCLUDE filter matches it.' }
+  const reason = { reason: 'NOT_INCLUDED', message: 'No INCLUDE filter matches the topic.' }
   const shown = { numPartitions: 2, mirrored: false, mirrorStatus: null, ...reason }
   scene.engine.topics.rows = [{ sourceTopicName: 'orders', mirrorTopicName: 'west-orders', ...shown }]
   const answer = (await scene.app.inject(`${BASE}/links/west/source-topics`)).json()

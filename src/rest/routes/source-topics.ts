@@ -19,7 +19,7 @@ function listRoute(app: RestApp, context: RestContext): void {
     `${LINK}/source-topics`,
     {
       schema: {
-        summary: "Topics of the link's source, with whether and why (not) each is mirrored, by name",
+        summary: 'List source topics by name, with the reason why each is or is not mirrored',
         tags: ['links'],
         params: LinkParams,
         response: { 200: SourceTopicDataList, ...commonErrors },
@@ -52,7 +52,7 @@ function explainRoutes(app: RestApp, context: RestContext): void {
     `${LINK}/explain`,
     {
       schema: {
-        summary: 'Why a topic of the source is, or is not, mirrored: each condition with its answer',
+        summary: 'Explain why a source topic is or is not mirrored, with the result of each check',
         tags: ['links'],
         params: LinkParams,
         querystring: Type.Object({ topic: Type.String({ minLength: 1 }) }),
@@ -73,7 +73,7 @@ function explainRoutes(app: RestApp, context: RestContext): void {
     `${LINK}/mirrors/:mirror_topic_name/explain`,
     {
       schema: {
-        summary: 'Why there is, or is not, a mirror of that name, and whether it follows its source',
+        summary: 'Explain why a mirror topic does or does not exist, and whether it is active',
         tags: ['mirrors'],
         params: MirrorParams,
         response: { 200: MirrorExplanation, ...commonErrors },

@@ -59,7 +59,7 @@ function listRoutes(app: RestApp, context: RestContext): void {
     `${TOPICS}/-/configs`,
     {
       schema: {
-        summary: 'List configs of all topics that the caller may know',
+        summary: 'List configs of all topics that the caller is authorized to describe',
         tags: ['topics'],
         params: ClusterParams,
         response: { 200: TopicConfigDataList, ...commonErrors },
@@ -88,7 +88,7 @@ function defaultsRoute(app: RestApp, context: RestContext): void {
     `${TOPICS}/:topic_name/default-configs`,
     {
       schema: {
-        summary: 'List the configs that a topic of that name would be created with; it need not exist',
+        summary: 'List the default configs for a new topic with this name',
         tags: ['topics'],
         params: TopicParams,
         response: { 200: TopicConfigDataList, ...commonErrors },
@@ -112,7 +112,7 @@ function batchRoute(app: RestApp, context: RestContext): void {
     `${ROOT}::alter`,
     {
       schema: {
-        summary: 'Change configs of a topic, all or none',
+        summary: 'Change topic configs atomically',
         tags: ['topics'],
         params: TopicParams,
         querystring: Type.Object({ validate_only: Flag }),

@@ -84,7 +84,7 @@ function createRoute(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: 'Create a topic; with validate_only only check whether it could be',
+        summary: 'Create a topic; validate_only checks the request without creating it',
         tags: ['topics'],
         params: ClusterParams,
         body: CreateTopicBody,
@@ -123,7 +123,7 @@ function changeRoutes(app: RestApp, context: RestContext): void {
     `${ROOT}/:topic_name`,
     {
       schema: {
-        summary: 'Raise the number of partitions of a topic',
+        summary: 'Increase the number of partitions of a topic',
         tags: ['topics'],
         params: TopicParams,
         body: ChangeTopicBody,
@@ -143,7 +143,7 @@ function changeRoutes(app: RestApp, context: RestContext): void {
     `${ROOT}/:topic_name`,
     {
       schema: {
-        summary: 'Delete a topic; of a mirror this ends the mirror. The report says whether it comes back as one',
+        summary: 'Delete a topic and end its mirror, if any. The report warns if auto-creation will recreate it',
         tags: ['topics'],
         params: TopicParams,
         querystring: Type.Object({ report: Flag, validate_only: Flag }),

@@ -28,7 +28,7 @@ function beginRoute(app: RestApp, context: RestContext): void {
     {
       schema: {
         summary:
-          'Compare mirrors with their sources, batch by batch. With Accept: text/event-stream progress and result come as events, and whoever goes away cancels it',
+          'Compare mirrors with their sources, batch by batch. With Accept: text/event-stream, progress and result are streamed, and disconnecting cancels the verification',
         tags: ['mirrors'],
         params: LinkParams,
         body: VerifyMirrorsBody,
@@ -80,7 +80,7 @@ async function stream(
     await verifications.ended(linkName, id)
     events.send({ event: 'result', data: verificationData(verifications.describe(linkName, id), base) })
   } catch (error) {
-    context.logger.warn('the progress of a verification cannot be told', { error })
+    context.logger.warn('could not send the progress of a verification', { error })
   } finally {
     clearInterval(timer)
     events.end()
@@ -92,7 +92,7 @@ function readRoutes(app: RestApp, context: RestContext): void {
     `${LINK}/verifications`,
     {
       schema: {
-        summary: 'Verifications of a link that run, or ended lately, the newest first',
+        summary: 'List running and recent verifications of a link, newest first',
         tags: ['mirrors'],
         params: LinkParams,
         response: { 200: VerificationDataList, ...commonErrors },
@@ -110,7 +110,7 @@ function readRoutes(app: RestApp, context: RestContext): void {
     `${LINK}/verifications/:verification_id`,
     {
       schema: {
-        summary: 'How a verification stands',
+        summary: 'Describe a verification',
         tags: ['mirrors'],
         params: VerificationParams,
         response: { 200: VerificationData, ...commonErrors },
@@ -130,7 +130,7 @@ function cancelRoute(app: RestApp, context: RestContext): void {
     `${LINK}/verifications/:verification_id`,
     {
       schema: {
-        summary: 'Cancel a verification; one that has ended stays as it is',
+        summary: 'Cancel a verification; has no effect if it has finished',
         tags: ['mirrors'],
         params: VerificationParams,
         response: { 200: VerificationData, ...commonErrors },

@@ -13,5 +13,5 @@ export function fetchVersionFor(connection: BrokerConnection, topicIds: readonly
   const version = connection.versionFor(FetchApi.key, { min: 4, max })
   if (version !== undefined) return version
   const where = `${connection.host}:${connection.port}`
-  throw new SourceError('unsupported-version', `${where} serves no version of Fetch that we can use`)
+  throw new SourceError('unsupported-version', `${where} supports no compatible version of Fetch`)
 }

@@ -99,7 +99,7 @@ export class PartitionOutcomes {
 
   /** The broker answered, but not about this partition. */
   leftOut(partition: PartitionFetch, answer: string): void {
-    const message = `the answer to ${answer} leaves ${partition.name} out`
+    const message = `the response to ${answer} omits ${partition.name}`
     this.report(partition, { kind: 'unreachable', failure: 'protocol', message })
   }
 

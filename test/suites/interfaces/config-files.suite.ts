@@ -183,8 +183,11 @@ test('only the empty value turns host name verification off', async () => {
   }
   const lines = Object.entries(configs).map(entry => entry.join('='))
   for (const value of ['htps', 'true', '"https"'])
-    match(await refused([...lines, `${HOST_CHECK}=${value}`]), /for another host/)
-  match(String(await createByRest({ ...configs, [HOST_CHECK]: null }).catch(error => error)), /for another host/)
+    match(await refused([...lines, `${HOST_CHECK}=${value}`]), /does not match the host name/)
+  match(
+    String(await createByRest({ ...configs, [HOST_CHECK]: null }).catch(error => error)),
+    /does not match the host name/,
+  )
   await accepted([...lines, `${HOST_CHECK}=`])
   match((await accepted([...CLEAN, `${HOST_CHECK}=htps`])).stderr, /link.properties:5: .*host names are verified/)
 })

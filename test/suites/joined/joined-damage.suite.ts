@@ -108,7 +108,10 @@ test('a second process with the same id and a copy of the volume is refused', { 
     await rm(join(node.snapshotDirectory, '.lock'))
     const data = { directory: node.snapshotDirectory, clusterId: world.cluster.clusterId }
     const properties = { 'initial.broker.registration.timeout.ms': '2000' }
-    await rejects(world.join({ nodeId: node.id, data, properties }), /another process is registered under this node.id/)
+    await rejects(
+      world.join({ nodeId: node.id, data, properties }),
+      /another running process is registered with this node.id/,
+    )
   }),
 )
 

@@ -77,7 +77,7 @@ test('a node that has joined tells what it is, and cannot be removed while it is
   match(String(metrics.body), /^lockstep_membership_fenced 0$/m)
   const refused = await node.rest.request('DELETE', `${clusterPath(node)}/nodes/${NODE_ID}`)
   strictEqual(refused.status, 400)
-  match(JSON.stringify(refused.body), /is alive/)
+  match(JSON.stringify(refused.body), /is running and would register again/)
 })
 
 test('after kill -9 and a restart within the session, the node follows first and leads in a later epoch', {
@@ -118,7 +118,7 @@ test('a main thread that stands still loses its leaderships, and comes back when
   await eventually(async () => strictEqual((await asKafkaSees(present))?.leader, KAFKA_ID))
   ok(((await asKafkaSees(present))?.leaderEpoch ?? 0) > (before?.leaderEpoch ?? 0))
   await eventually(async () => {
-    match(present.node.output, /the main thread stood still/)
+    match(present.node.output, /its main thread was blocked/)
     await isReady(present)
     await isBack(present)
   })

@@ -64,7 +64,7 @@ test('a source that lost its tail: every replica is cut, by an epoch that tells 
     const [now] = await mirrors.view('orders')
     deepStrictEqual([now?.replicas, now?.leader], [before?.replicas, FIRST])
     ok((now?.leaderEpoch ?? 0) > (before?.leaderEpoch ?? 0))
-    match(JSON.stringify(await link.history('orders')), /were cut off/)
+    match(JSON.stringify(await link.history('orders')), /were truncated/)
   })
   await link.waitForStatus('orders', 'ACTIVE')
 })

@@ -54,7 +54,7 @@ const check = async (as: Parameters<typeof checkSecured>[1]) => checkSecured(awa
 
 test('the check says which rights are missing, one after the other, and what grants them', { skip }, async () => {
   const { grant } = await secured()
-  match((await check({ user: 'lockstep', password: 'wrong' })).problems, /login|refuse/i)
+  match((await check({ user: 'lockstep', password: 'wrong' })).problems, /rejected \S+ authentication/)
   match(
     (await check({ user: 'lockstep' })).problems,
     /lacks CLUSTER_ACTION on the cluster; grant it with kafka-acls --add/,
@@ -66,7 +66,7 @@ test('the check says which rights are missing, one after the other, and what gra
   await eventually(async () => {
     const { problems, warnings } = await check({ user: 'lockstep' })
     strictEqual(problems, '')
-    match(warnings, /without CREATE on the cluster, ACLs of single topics/)
+    match(warnings, /without CREATE on the cluster, links need ACLs on the individual topics/)
   })
 })
 
@@ -77,7 +77,7 @@ test('the check logs in to the Kafka brokers, too, and tells that their ACLs wou
   const login = 'listener.name.plaintext.scram-sha-256.sasl.jaas.config'
   const wrong = { [login]: nodeProperties('lockstep', 'wrong')[login] ?? '' }
   const { problems } = await check({ user: 'lockstep', ...wrong })
-  match(problems, /^broker 1 cannot be reached under its listener PLAINTEXT: .*\nbroker 2 cannot be reached/)
+  match(problems, /^broker 1 cannot be reached on its listener PLAINTEXT: .*\nbroker 2 cannot be reached/)
   const open = await check({ user: 'lockstep', 'authorizer.class.name': '', 'rest.allow.anonymous': 'true' })
   strictEqual(open.problems, '')
   match(open.warnings, /the cluster has \d+ ACLs/)

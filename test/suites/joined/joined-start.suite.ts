@@ -70,7 +70,7 @@ test('a check before joining finds that the cluster allows it, and registers not
   const report = await checkCluster(settings, settings.joined)
   deepStrictEqual([report.problems, report.clusterId], [[], cluster.clusterId])
   const { problems } = await checkCluster({ ...settings, nodeId: 1 }, settings.joined)
-  match(problems.join(), /node.id 1 is registered by another process/)
+  match(problems.join(), /node.id 1 is registered by another running process/)
 })
 
 test('a node becomes a broker of a Kafka cluster, leads what it is given and nothing else', { skip }, async () => {

@@ -167,7 +167,7 @@ test('a byte of a mirror that was altered under a right CRC is found where it is
     found.topics.find(topic => topic.mirror_topic_name === name),
   )
   strictEqual(damaged?.partitions[0]?.difference?.offset, offset)
-  match(damaged.partitions[0]?.difference?.message ?? '', /is not the same at source and mirror: CRC/)
+  match(damaged.partitions[0]?.difference?.message ?? '', /differs between source and mirror: CRC/)
   strictEqual(intact?.partitions[0]?.state, 'EQUAL')
 })
 

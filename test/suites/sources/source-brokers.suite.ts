@@ -199,7 +199,7 @@ test('an unclean election at the source fails a mirror, or cuts it where they pa
   await cutting.waitForStatus(lost.cut, 'ACTIVE')
   const cut = (await cutting.history(lost.cut))[0]
   strictEqual(cut?.event, 'truncation')
-  match(cut.reason, /offsets 100 to 149 \(50\) were cut off$/)
+  match(cut.reason, /offsets 100 to 149 \(50\) were truncated$/)
   t.diagnostic(cut.reason)
   const metrics = await node.rest.request('GET', '/metrics')
   match(String(metrics.body), /^lockstep_incidents_total\{kind="truncation"\} 2$/m)

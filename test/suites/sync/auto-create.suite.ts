@@ -93,7 +93,7 @@ test('a mirror deleted here comes back, its deletion says so, and a promoted one
   await link.failOver(['payments'])
   const { mirrored, conclusion } = await explain('payments')
   strictEqual(mirrored, false)
-  match(conclusion, /is not mirrored any more/)
+  match(conclusion, /is no longer mirrored/)
   strictEqual((await listed()).get('payments')?.mirror_status, 'STOPPED')
 })
 

@@ -20,7 +20,5 @@ export const listAcls: CommandAction<{ link: string }> = async (context, _args, 
   printRows(context, data, { columns: COLUMNS, empty: 'No ACLs.' })
   const strangers = [...new Set(data.filter(row => row.has_login === false).map(row => row.principal))]
   if (context.format === 'human' && strangers.length > 0)
-    context.terminal.err(
-      `Without SCRAM credentials here, so they could not log in with SCRAM: ${strangers.join(', ')}\n`,
-    )
+    context.terminal.err(`These principals have no SCRAM credentials on this cluster: ${strangers.join(', ')}\n`)
 }

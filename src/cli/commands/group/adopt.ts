@@ -16,14 +16,14 @@ export const adoptGroup: CommandAction<Options> = async (context, [group = ''], 
   await confirm(context, force, async () => {
     const { data } = await context.rest.get<LinkGroupDataList>(`${linkPath(link)}/groups`)
     const conflicts = data.filter(row => row.group_id === group && row.state === 'CONFLICT').length
-    return `${counted(conflicts, 'offset')} of group "${group}" here that link "${link}" did not write will be replaced by those of the source. Continue?`
+    return `The source's offsets will overwrite ${counted(conflicts, 'offset')} of group "${group}" that link "${link}" did not write. Continue?`
   })
   const answer = await context.rest.post<AdoptGroupAnswer>(
     `${linkPath(link)}/groups/${encodeURIComponent(group)}:adopt`,
   )
   const { adopted_offsets: count } = answer
   printReport(context, {
-    lines: [`Group "${group}": ${count} offset(s) are followed from now on.`],
+    lines: [`Group "${group}": ${count} offset(s) will be synced from now on.`],
     data: { link_name: link, group, adopted_offsets: count },
   })
 }

@@ -78,7 +78,7 @@ async function lossesOf(context: CommandContext, name: string, dry: LinkReport):
     return topics.length === 0
       ? []
       : [
-          `The history of ${counted(topics.length, 'mirror topic')} of link "${name}" will be forgotten; the topics stay.`,
+          `The history of ${counted(topics.length, 'mirror topic')} of link "${name}" will be deleted. The topics are kept.`,
         ]
   }
   const data = await context.admin.listMirrors(name)
@@ -86,7 +86,7 @@ async function lossesOf(context: CommandContext, name: string, dry: LinkReport):
   const missing = lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   return [
     `${counted(failedOver.size, 'mirror topic')} of link "${name}" will be failed over:`,
-    `they stop following their source for good and become writable, without ${counted(missing, 'record')}`,
-    'that, as last seen, have not arrived.',
+    `mirroring stops permanently and the topics become writable, without ${counted(missing, 'record')}`,
+    '(the last known lag).',
   ]
 }

@@ -65,8 +65,10 @@ function notesOf(answer: readonly AlterRow[], isDry: boolean): string[] {
           `The lag of ${counted(unknown.length, 'partition')} is unknown: the source may hold records that are missing here.`,
         ]
       : []),
-    ...(behind.length > 0 ? [`Groups whose offsets are not in step yet: ${behind.join(', ')}`] : []),
-    ...(inUse.length > 0 ? [`Groups in use here, which stay as they are: ${inUse.join(', ')}`] : []),
+    ...(behind.length > 0 ? [`Groups whose offsets are not in sync yet: ${behind.join(', ')}`] : []),
+    ...(inUse.length > 0
+      ? [`Groups with active members on this cluster, whose offsets are not changed: ${inUse.join(', ')}`]
+      : []),
     ...(deleted > 0
       ? [`Offsets deleted at the source: ${deleted}. Only a mirror with independent retention keeps its copies.`]
       : []),

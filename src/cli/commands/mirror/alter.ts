@@ -28,7 +28,7 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
   return async (context, topics, options) => {
     const { link, pattern, dryRun = false, force, wait } = options
     const timeoutMs = wait === undefined ? undefined : lengthOfTime('--wait', wait || '5m')
-    if (topics.length > 0 === (pattern !== undefined)) throw new UsageError('give the names of topics, or --pattern')
+    if (topics.length > 0 === (pattern !== undefined)) throw new UsageError('specify topic names or --pattern')
     const request = (validateOnly: boolean): Promise<AlterRow[]> =>
       context.admin.alterMirrors(link, action, pattern === undefined ? topics : { pattern }, {
         ...options,

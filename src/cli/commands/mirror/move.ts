@@ -24,5 +24,5 @@ export const moveMirrors: CommandAction<Options> = async (context, names, { link
   const path = `${mirrorsPath(link)}:move${dryRun === true ? '?validate_only=true' : ''}`
   const { data } = await context.rest.post<MoveMirrorsAnswer>(path, { body })
   if (dryRun === true) announceDryRun(context)
-  printMoved(context, data, `Node ${to} leads all of it already.`)
+  printMoved(context, data, `Node ${to} already leads all selected partitions.`)
 }

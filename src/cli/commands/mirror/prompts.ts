@@ -22,7 +22,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
   return [
     mirrors.length > 0 &&
       `Failing over ${counted(mirrors.length, 'mirror topic')} of link "${link}": mirroring stops permanently.`,
-    mirrors.length > 0 && `As last seen, ${lagText(mirrors)} of the source will be missing here.`,
+    mirrors.length > 0 && `At the last known lag, ${lagText(mirrors)} of the source will be missing here.`,
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
     ageMs > 0 && `Group offsets are up to ${timeText(ageMs)} old.`,
     transactions > 0 && `${counted(transactions, 'open transaction')} will be aborted.`,

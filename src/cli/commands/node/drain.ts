@@ -17,16 +17,16 @@ export const drainNode: CommandAction<Options> = async (context, [text = ''], { 
   const { node_id: id } = await requireJoinedNode(context, text, 'drain')
   if (resume === true) {
     await context.rest.post(`/nodes/${id}:resume`)
-    const lines = [`Node ${id} gets new mirrors again.`]
+    const lines = [`Node ${id} accepts new mirrors again.`]
     return printReport(context, { lines, data: { node_id: id, draining: false } })
   }
   const drain = async (query: string) => (await context.rest.post<DrainNodeAnswer>(`/nodes/${id}:drain${query}`)).data
   if (dryRun !== true)
     await confirm(context, force, async () => {
       const planned = await drain('?validate_only=true')
-      return `${counted(planned.length, 'partition')} will be moved away from node ${id}, which gets no new mirrors from then on. Continue?`
+      return `${counted(planned.length, 'partition')} will be moved off node ${id}, and it will accept no new mirrors. Continue?`
     })
   const moved = await drain(dryRun === true ? '?validate_only=true' : '')
   if (dryRun === true) announceDryRun(context)
-  printMoved(context, moved, `Nothing of ours is on node ${id}.`)
+  printMoved(context, moved, `Node ${id} has no Lockstep partitions to move.`)
 }

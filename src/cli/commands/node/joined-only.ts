@@ -10,9 +10,6 @@ export async function requireJoinedNode(context: CommandContext, text: string, v
   const node = (await readNodes(context)).find(({ node_id }) => node_id === id)
   if (!node) throw new Error(`there is no node ${id}; see \`lockstep node list\``)
   if (node.mode === 'STANDALONE')
-    throw new Error(
-      `node ${id} is standalone: it is the whole cluster, and nothing can be moved to another node. ` +
-        `\`node ${verb}\` is for nodes that have joined an Apache Kafka cluster`,
-    )
+    throw new Error(`node ${id} is standalone. \`node ${verb}\` is available only in joined mode`)
   return node
 }

@@ -32,7 +32,7 @@ export const showPlacement: CommandAction = async context => {
     ...misplaced.map(row => ({ ...shared(row), condition: row.condition, reason: row.reason })),
     ...foreign.map(row => ({ ...shared(row), condition: `FOREIGN (${row.state})`, reason: row.error_message })),
   ]
-  printRows(context, rows, { columns: COLUMNS, empty: 'Everything is where it belongs.' })
+  printRows(context, rows, { columns: COLUMNS, empty: 'No partitions are misplaced.' })
 }
 
 const shared = (row: {

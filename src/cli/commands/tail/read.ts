@@ -74,7 +74,7 @@ export const readTails: CommandAction<Options> = async (context, paths, options)
 }
 
 function tellLeft({ terminal }: CommandContext, left: number): void {
-  terminal.err(`Warning: ${counted(left, 'more record')}; --max prints more, --from-offset begins further behind.\n`)
+  terminal.err(`Warning: ${counted(left, 'more record')} not shown. Raise --max or use --from-offset.\n`)
 }
 
 /** Resolves to how many records are left out. */

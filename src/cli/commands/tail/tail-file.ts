@@ -64,7 +64,7 @@ export class TailFile {
     for (let position = 0; position < size; ) {
       const header = { ...readBatchHeader(await this.#bytes(position, headerBytes), 0), position }
       if (header.sizeBytes > batchBytesMax || position + header.sizeBytes > size)
-        throw new Error(`${this.path}: the batch at byte ${position} says it has ${header.sizeBytes} bytes`)
+        throw new Error(`${this.path}: the batch at byte ${position} has an invalid size of ${header.sizeBytes} bytes`)
       this.#headers.push(header)
       if (isControl(header)) await this.#noteMarker(header)
       position += header.sizeBytes
@@ -83,7 +83,7 @@ export class TailFile {
   async #bytes(position: number, length: number): Promise<Buffer> {
     const bytes = Buffer.alloc(length)
     const { bytesRead } = await this.#file.read(bytes, 0, length, position)
-    if (bytesRead < length) throw new Error(`${this.path}: it ends in the middle of a batch, at byte ${position}`)
+    if (bytesRead < length) throw new Error(`${this.path}: the file ends in the middle of a batch, at byte ${position}`)
     return bytes
   }
 }

@@ -4,7 +4,7 @@ import type { CommandAction } from '../../command-row.ts'
 import { UsageError } from '../../usage-error.ts'
 
 export const hashUser: CommandAction = async ({ terminal }, [name = '']) => {
-  if (/[:\s#]/.test(name)) throw new UsageError('a user name has no colon, no # and no blanks')
+  if (/[:\s#]/.test(name)) throw new UsageError('a user name must not contain a colon, # or whitespace')
   const password = await terminal.ask('Password: ')
   if (password === '') throw new UsageError('the password is empty')
   terminal.out(`${name}: ${await hashPassword(password)}\n`)

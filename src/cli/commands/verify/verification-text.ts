@@ -52,13 +52,13 @@ export function verdictText(verification: VerificationData): string {
   const parts = topics.flatMap(topic => topic.partitions)
   const different = parts.filter(part => part.difference !== null).length
   if (different > 0) return `source and mirror differ in ${counted(different, 'partition')}; ${compared}`
-  return `not everything could be compared, the rest is equal; ${compared}`
+  return `some offsets could not be compared, and the rest are equal; ${compared}`
 }
 
 /** For a line that is written over. */
 export function progressText(verification: VerificationData): string {
   const { done_offsets: done, total_offsets: total, compared_bytes: bytes } = verification
-  const share = total > 0 ? `${Math.floor((100 * done) / total)} %` : 'asking both ends'
+  const share = total > 0 ? `${Math.floor((100 * done) / total)} %` : 'reading the offsets of source and mirror'
   return `${share}  ${grouped(done)} of ${grouped(total)} offsets, ${byteText(bytes)}`
 }
 
@@ -71,7 +71,7 @@ function remarkOf({ topic, part }: Row): string {
   return [
     ...(part.difference ? [`offset ${part.difference.offset}: ${part.difference.message}`] : []),
     ...part.not_compared.map(range => `${range.from_offset} to ${range.to_offset} not compared: ${range.reason}`),
-    ...(only.length > 0 ? [`cleaned since: ${only.join(', ')}`] : []),
+    ...(only.length > 0 ? [`removed by compaction: ${only.join(', ')}`] : []),
     ...(part.message !== null ? [part.message] : []),
   ].join('; ')
 }

@@ -58,7 +58,7 @@ async function follow(
 
 function bodyOf(topics: readonly string[], options: Options): VerifyMirrorsBody {
   const { pattern } = options
-  if (topics.length > 0 === (pattern !== undefined)) throw new UsageError('give the names of topics, or --pattern')
+  if (topics.length > 0 === (pattern !== undefined)) throw new UsageError('specify topic names or --pattern')
   const from = wholeNumber('--from-offset', options.fromOffset)
   const to = wholeNumber('--to-offset', options.toOffset)
   const rate = wholeNumber('--max-bytes-per-second', options.maxBytesPerSecond, 1)

@@ -80,7 +80,7 @@ export class Evictor implements ImageSubscriber {
     const { clock, logger } = options
     const failed = (error: unknown) => {
       this.failuresTotal++
-      logger.warn('foreign partitions could not be moved away', { reason: messageOf(error) })
+      logger.warn('could not reassign foreign partitions', { reason: messageOf(error) })
     }
     this.#loop = new LookLoop({ clock, look: () => this.#round(), failed })
   }
@@ -166,7 +166,7 @@ export class Evictor implements ImageSubscriber {
       const plan = evictionPlan(image, placed, random)
       if (!plan) continue
       if (eviction.attempts === 0)
-        logger.info('a foreign partition is moved away', { topic: topic.name, partition, replicas: placed.replicas })
+        logger.info('reassigning a foreign partition', { topic: topic.name, partition, replicas: placed.replicas })
       eviction.attempts++
       eviction.nextMs = nowMs + Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** Math.min(eviction.attempts, 10))
       const { leave, settle } = plan
@@ -213,7 +213,7 @@ export class Evictor implements ImageSubscriber {
         if (settling.attempts < SETTLE_ATTEMPTS_MAX) continue
         this.#settling.delete(key)
         const { partition, replicas } = settling
-        logger.warn('a partition did not get back its replicas', { topic: topic.name, partition, replicas })
+        logger.warn('could not restore the replicas of a partition', { topic: topic.name, partition, replicas })
       }
     }
     if (asked.length > 0) await this.#reassign(asked)
@@ -231,7 +231,7 @@ export class Evictor implements ImageSubscriber {
       const error = errorMessage ?? errorName(errorCode)
       failed.set(`${topic}-${partition}`, error)
       this.failuresTotal++
-      logger.warn('a partition could not be moved away', { topic, partition, error })
+      logger.warn('could not reassign a partition', { topic, partition, error })
     }
     return failed
   }

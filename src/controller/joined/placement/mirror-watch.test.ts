@@ -144,7 +144,7 @@ test('a move puts the node first: the old leader stands in for it', () => {
   ])
   deepStrictEqual(toOf(1003, 0), [[0, '1003,1001,1,2', true]])
   match(planMove(among, { node: 1, topics: [] }).problem ?? '', /not a Lockstep node/)
-  match(planMove(among, { node: 1004, topics: [] }).problem ?? '', /not alive/)
+  match(planMove(among, { node: 1004, topics: [] }).problem ?? '', /is down or shutting down/)
 })
 
 test('a drained node keeps nothing: stand-ins take over and others take their place', () => {
@@ -168,5 +168,5 @@ test('a drained node keeps nothing: stand-ins take over and others take their pl
   )
   ok(planDrain(two, { node: 1002, topics: topicsOf(two) }).moves.length === 3)
   const one = joinedImage({ brokers: brokers.filter(({ id }) => id !== 1002), topics: { m: [[1001, 1]] } })
-  match(planDrain(one, { node: 1001, topics: topicsOf(one) }).problem ?? '', /no other Lockstep node is alive/)
+  match(planDrain(one, { node: 1001, topics: topicsOf(one) }).problem ?? '', /no other Lockstep node is available/)
 })

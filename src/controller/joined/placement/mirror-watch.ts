@@ -88,7 +88,7 @@ export class MirrorWatch implements ImageSubscriber {
     this.#o = options
     const { clock, logger } = options
     const failed = (error: unknown) =>
-      logger.warn('leaderships of mirrors could not be brought back', { reason: messageOf(error) })
+      logger.warn('could not regain the leadership of mirror partitions', { reason: messageOf(error) })
     this.#loop = new LookLoop({ clock, look: () => this.#look(), failed })
   }
 
@@ -214,9 +214,9 @@ export class MirrorWatch implements ImageSubscriber {
     const returned = answers.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
     this.returnedTotal += returned.length
     for (const { topic, partition } of returned.slice(0, ALARMS_MAX))
-      logger.info('this node leads a mirror again', { topic, partition })
+      logger.info('regained the leadership of a mirror partition', { topic, partition })
     const more = returned.length - ALARMS_MAX
-    if (more > 0) logger.info('this node leads more mirrors again', { more })
+    if (more > 0) logger.info('regained the leadership of more mirror partitions', { more })
   }
 
   #tell(

@@ -38,8 +38,8 @@ export function planMove(
   const { node, topics, partition: only } = wanted
   const target = lockstepNode(image, node)
   if (!target) return refused(`broker ${node} is not a Lockstep node of this cluster`)
-  if (!target.isActive) return refused(`the Lockstep node ${node} is not alive, or is leaving`)
-  if (isDraining(image, node)) return refused(`the Lockstep node ${node} is being drained`)
+  if (!target.isActive) return refused(`Lockstep node ${node} is down or shutting down`)
+  if (isDraining(image, node)) return refused(`Lockstep node ${node} is being drained`)
   const moves = topics.flatMap(topic =>
     topic.partitions.flatMap((placed, partition) => {
       if (only !== undefined && only !== partition) return []
@@ -77,7 +77,7 @@ export function planDrain(
       const [first] = staying
       if (first === undefined || !staying.some(id => usable.includes(id)))
         return refused(
-          `no other Lockstep node is alive to take ${topic.name}-${partition}: promote or fail over its mirror first, or start another node`,
+          `no other Lockstep node is available for ${topic.name}-${partition}: promote or fail over its mirror first, or start another node`,
         )
       leads.set(first, (leads.get(first) ?? 0) + 1)
       moves.push(...moveOf(topic, { partition, placed, to: [...staying, ...javaReplicas(image, goal)] }))

@@ -33,7 +33,7 @@ export class OwnTopicKeeper implements ImageSubscriber {
     this.#o = options
     const { clock, logger } = options
     const failed = (error: unknown) =>
-      logger.warn("Lockstep's own topics could not be moved", { reason: messageOf(error) })
+      logger.warn("could not reassign Lockstep's internal topics", { reason: messageOf(error) })
     this.#loop = new LookLoop({ clock, look: () => this.#look(), failed })
   }
 
@@ -66,7 +66,7 @@ export class OwnTopicKeeper implements ImageSubscriber {
     this.#nextMs = clock.monotonicMs() + RETRY_MS
     for (const { topic, errorCode, errorMessage } of await controller.cluster.alterPartitionReassignments(asked))
       if (errorCode !== ErrorCode.NONE)
-        logger.warn("one of Lockstep's own topics could not be moved", {
+        logger.warn('could not reassign an internal topic of Lockstep', {
           topic,
           error: errorMessage ?? errorName(errorCode),
         })

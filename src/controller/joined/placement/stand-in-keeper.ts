@@ -36,7 +36,7 @@ export class StandInKeeper {
     this.#o = options
     const { clock, logger } = options
     const failed = (error: unknown) =>
-      logger.warn('mirrors could not be given a stand-in', { reason: messageOf(error) })
+      logger.warn('could not add standby replicas to mirrors', { reason: messageOf(error) })
     this.#loop = new LookLoop({ clock, look: () => this.#look(), failed })
   }
 
@@ -60,8 +60,8 @@ export class StandInKeeper {
     for (const answer of await controller.cluster.alterPartitionReassignments(planned)) {
       const { topic, partition, errorCode, errorMessage } = answer
       const error = errorMessage ?? errorName(errorCode)
-      if (errorCode === ErrorCode.NONE) logger.info('a mirror gets a stand-in', { topic, partition })
-      else logger.warn('a mirror could not be given a stand-in', { topic, partition, error })
+      if (errorCode === ErrorCode.NONE) logger.info('adding a standby replica to a mirror', { topic, partition })
+      else logger.warn('could not add a standby replica to a mirror', { topic, partition, error })
     }
     return false
   }

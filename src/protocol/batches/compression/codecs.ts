@@ -38,7 +38,8 @@ function bounded(name: string, run: () => Buffer): Buffer {
   try {
     return run()
   } catch (error) {
-    if (error instanceof RangeError) throw new BatchError('too-large', `${name}: the output passes the bound`, error)
-    throw new BatchError('decompression-failed', `${name}: the compressed bytes are corrupt or cut off`, error)
+    if (error instanceof RangeError)
+      throw new BatchError('too-large', `${name}: the output exceeds the size limit`, error)
+    throw new BatchError('decompression-failed', `${name}: the compressed bytes are corrupt or truncated`, error)
   }
 }

@@ -67,7 +67,7 @@ export function decompressLz4(bytes: Buffer, bytesMax: number): Buffer {
     // Kafka's reader ignores the content checksum; the batch's CRC has covered these bytes already.
     position += 4 + (frame.flags & flag.contentChecksum ? 4 : 0)
   } while (position < bytes.length)
-  if (position > bytes.length) throw failed('the content checksum is cut off')
+  if (position > bytes.length) throw failed('the content checksum is truncated')
   return parts.length === 1 && parts[0] ? parts[0] : Buffer.concat(parts, total)
 }
 
@@ -78,7 +78,7 @@ interface Frame {
 }
 
 function readFrameHeader(bytes: Buffer, position: number): Frame {
-  if (bytes.length - position < 7) throw failed('the frame header is cut off')
+  if (bytes.length - position < 7) throw failed('the frame header is truncated')
   if (bytes.readUInt32LE(position) !== MAGIC) throw failed('the frame magic is wrong')
   const flags = bytes.readUInt8(position + 4)
   const sizeCode = (bytes.readUInt8(position + 5) >> 4) & 7
@@ -143,4 +143,4 @@ function uint32(value: number): Buffer {
 
 const failed = (what: string, cause?: unknown) => new BatchError('decompression-failed', `lz4: ${what}`, cause)
 const tooLarge = (bytesMax: number, cause?: unknown) =>
-  new BatchError('too-large', `lz4: the blocks pass the bound of ${bytesMax} bytes`, cause)
+  new BatchError('too-large', `lz4: the blocks exceed the limit of ${bytesMax} bytes`, cause)

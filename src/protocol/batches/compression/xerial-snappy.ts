@@ -34,7 +34,7 @@ export function decompressSnappy(bytes: Buffer, bytesMax: number): Buffer {
       position += HEADER.length
       continue
     }
-    if (bytes.length - position < 4) throw failed('a block length is cut off')
+    if (bytes.length - position < 4) throw failed('a block length is truncated')
     const length = bytes.readInt32BE(position)
     const end = position + 4 + length
     if (length < 0 || end > bytes.length) throw failed(`a block of ${length} bytes does not fit the frame`)
@@ -54,7 +54,7 @@ const isFrameHeader = (bytes: Buffer, position: number): boolean =>
 /** A raw block says its size first, so the bound is checked before the library allocates. */
 function decompressBlock(block: Buffer, bytesMax: number): Buffer {
   const size = uncompressedSize(block)
-  if (size > bytesMax) throw new BatchError('too-large', `a snappy block of ${size} bytes passes the bound`)
+  if (size > bytesMax) throw new BatchError('too-large', `a snappy block of ${size} bytes exceeds the size limit`)
   try {
     const bytes = uncompressSync(block)
     return typeof bytes === 'string' ? Buffer.from(bytes) : bytes

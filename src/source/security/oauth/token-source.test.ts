@@ -70,7 +70,7 @@ test('a private CA is trusted through the JAAS options, and the host name is sti
   await rejects(tokens(url)(), /not trusted.*inside sasl.jaas.config, such as ssl.truststore.location/)
   const other = issue({ name: [['CN', 'other']], hosts: ['other.example'] })
   const misnamed = await startFormEndpoint(t, { key: other.key, cert: other.certificate })
-  await rejects(tokens(misnamed.url, { options })(), /for another host/)
+  await rejects(tokens(misnamed.url, { options })(), /does not match the host name/)
   deepEqual(misnamed.requests, [])
 })
 

@@ -12,7 +12,7 @@ export const updateLinkConfiguration: CommandAction<UpdateOptions> = async (cont
   printReport(context, {
     lines: [
       `${isDry ? '[DRY RUN] ' : ''}Updated cluster link "${link}".`,
-      ...cleared.map(name => `Cleared "${name}", whose feature was switched off.`),
+      ...cleared.map(name => `Cleared "${name}", because its feature was disabled.`),
     ],
     data: { link_name: link, dry_run: isDry, cleared_configs: cleared },
     warnings: report?.warnings,
