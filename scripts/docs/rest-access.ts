@@ -45,7 +45,7 @@ export async function restAccessPage(): Promise<Page> {
         const url = urlOf(path, operation)
         const answer = await app.inject({ method, url, payloadAsStream: true, ...(payload ? { payload } : {}) })
         answer.stream().destroy()
-        cells.push([...new Set(asked.map(textOf))].join(', ') || 'a login')
+        cells.push([...new Set(asked.map(textOf))].join(', ') || 'authentication')
       }
       rows.push([method, code(path), isOpenPath(path) ? 'no authentication' : cells.join('; or ')])
     }

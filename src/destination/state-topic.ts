@@ -74,7 +74,7 @@ export class StateTopic implements StateLog {
       const [created] = await controller.createTopics([{ ...topic, configs: keptTopicConfigs }], {
         validateOnly: false,
       })
-      const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no answer' }
+      const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no response' }
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
         throw new Error(`${name} could not be created: ${errorMessage ?? errorCode}`)
     }

@@ -86,7 +86,10 @@ test('what is fixed at creation cannot be changed, but may be given as it is', a
   const { world } = await mirroring()
   await alter(world, [set('link.mode', 'DESTINATION'), reset('cluster.link.prefix')])
   await rejects(alter(world, [set('cluster.link.prefix', 'p.')]), code('LINK_CONFIG_READ_ONLY'))
-  await rejects(alter(world, [set('link.prefix', 'p.')]), /'cluster.link.prefix' is fixed when the link is created/)
+  await rejects(
+    alter(world, [set('link.prefix', 'p.')]),
+    /'cluster.link.prefix' cannot be changed after the link is created/,
+  )
   await world.engine.stop()
 })
 

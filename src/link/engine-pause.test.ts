@@ -61,7 +61,7 @@ test('a paused mirror fetches nothing until it is resumed, over restarts', async
   await world.mirrorAll()
   deepEqual(ends(), [20, 5])
   equal(view().lagMs, 0)
-  match((await ask('resume')).errorMessage ?? '', /is ACTIVE, where resume is not possible/)
+  match((await ask('resume')).errorMessage ?? '', /is ACTIVE, so resume is not allowed/)
   deepEqual(
     world.engine.describeHistory('west', 'orders').map(({ event }) => event),
     ['resume', 'pause', 'create'],

@@ -91,8 +91,8 @@ test('other verbs go through the table first and are then refused by name', asyn
     const row = await verb(name, 'orders')
     match(row?.errorMessage ?? '', /link 'west' is not bidirectional/)
   }
-  match((await verb('resume', 'orders'))?.errorMessage ?? '', /is ACTIVE, where resume is not possible/)
-  match((await verb('pause', 'payments'))?.errorMessage ?? '', /is STOPPED, where pause is not possible/)
+  match((await verb('resume', 'orders'))?.errorMessage ?? '', /is ACTIVE, so resume is not allowed/)
+  match((await verb('pause', 'payments'))?.errorMessage ?? '', /is STOPPED, so pause is not allowed/)
   match((await verb('truncate-and-restore', 'payments'))?.errorMessage ?? '', /link 'west' is not bidirectional/)
   await world.engine.stop()
 })

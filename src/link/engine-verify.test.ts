@@ -159,7 +159,7 @@ test('a verification is cancelled by whoever asks, and by the end of the engine'
   world.source.questionFailure = { failure: 'tcp', message: 'refused' }
   const running = world.engine.verifications.begin('west', asked(['orders']))
   await world.settle()
-  await rejects(world.engine.verifications.cancel('west', 'unknown'), /no verification 'unknown'/)
+  await rejects(world.engine.verifications.cancel('west', 'unknown'), /Verification 'unknown' was not found/)
   throws(() => world.engine.verifications.describe('east', running.id), /doesn't exist/)
   const second = world.engine.verifications.begin('west', asked(['orders']))
   equal((await world.engine.verifications.cancel('west', second.id)).state, 'CANCELLED')
@@ -175,7 +175,10 @@ test('as many verifications run as may, and the others are refused', async () =>
   const world = await mirroring('orders')
   world.source.questionFailure = { failure: 'tcp', message: 'refused' }
   for (let index = 0; index < 8; index++) world.engine.verifications.begin('west', asked(['orders']))
-  throws(() => world.engine.verifications.begin('west', asked(['orders'])), /8 verifications are running/)
+  throws(
+    () => world.engine.verifications.begin('west', asked(['orders'])),
+    /Too many concurrent verifications \(limit 8\)/,
+  )
   equal(world.engine.verifications.list('west').length, 8)
   await world.engine.stop()
 })

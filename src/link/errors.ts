@@ -19,7 +19,7 @@ export const linkErrors = {
     kafka: 'UNSUPPORTED_VERSION',
     retriable: false,
     message: (d: { link: string; reason: string }) => `Cluster link '${d.link}' is stopped: ${d.reason}.`,
-    hint: () => 'Start a version of Lockstep that is at least as new as the one that wrote the record.',
+    hint: () => 'Upgrade this node to the Lockstep version that wrote the record, or a newer one.',
   },
   LINK_EXISTS: {
     ...invalid,
@@ -37,7 +37,7 @@ export const linkErrors = {
   LINK_CLUSTER_ID_MISPLACED: {
     ...invalid,
     message: (d: { field: string; mode: string; expected: string }) =>
-      `${d.field} does not belong to a link whose link.mode is ${d.mode}; give ${d.expected}.`,
+      `${d.field} is not valid with link.mode ${d.mode}; use ${d.expected}.`,
   },
   LINK_IS_SOURCE_SIDE: {
     ...invalid,
@@ -50,12 +50,13 @@ export const linkErrors = {
   },
   LINK_ID_INVALID: {
     ...invalid,
-    message: (d: { given: string }) => `cluster_link_id '${d.given}' is no link id: give its 22 characters.`,
+    message: (d: { given: string }) =>
+      `cluster_link_id '${d.given}' is not a valid link id (22 characters of base64url).`,
   },
   LINK_ID_TAKEN: {
     ...invalid,
     message: (d: { linkId: string; link: string }) =>
-      `Link '${d.link}' of this cluster has the id '${d.linkId}' already.`,
+      `Link '${d.link}' on this cluster already has the id '${d.linkId}'.`,
   },
   LINK_ID_MISMATCH: {
     ...invalid,
@@ -82,7 +83,7 @@ export const linkErrors = {
   LINK_CONFIG_READ_ONLY: {
     ...invalid,
     kafka: 'INVALID_CONFIG',
-    message: (d: { key: string }) => `Link property '${d.key}' is fixed when the link is created.`,
+    message: (d: { key: string }) => `Link property '${d.key}' cannot be changed after the link is created.`,
   },
   LINK_CONFIG_UNSUPPORTED: {
     ...invalid,
@@ -104,11 +105,12 @@ export const linkErrors = {
   LINK_REMOTE_ID_MISMATCH: {
     ...invalid,
     message: (d: { expected: string; found: string }) =>
-      `Remote cluster id mismatch: '${d.expected}' was given, but the cluster that answers is '${d.found}'.`,
+      `Remote cluster id mismatch: expected '${d.expected}', but the bootstrap servers belong to '${d.found}'.`,
   },
   LINK_REMOTE_IS_SELF: {
     ...invalid,
-    message: (d: { clusterId: string }) => `The remote cluster '${d.clusterId}' is this cluster itself.`,
+    message: (d: { clusterId: string }) =>
+      `The remote cluster '${d.clusterId}' is this cluster itself. Set bootstrap.servers to a different cluster.`,
   },
   LINK_HAS_MIRRORS: {
     status: 403,
@@ -117,7 +119,7 @@ export const linkErrors = {
     retriable: false,
     message: (d: { link: string; topics: readonly string[] }) =>
       `Cluster link '${d.link}' still has ${d.topics.length} mirror topic(s) that are not stopped: ${listed(d.topics)}.`,
-    hint: () => 'Fail over these topics first, or let the deletion do it (force=true).',
+    hint: () => 'Fail over these topics first, or as part of the deletion (force=true).',
   },
   LINK_BEING_DELETED: {
     ...invalid,
@@ -137,19 +139,19 @@ export const linkErrors = {
     ...missing,
     kafka: 'UNKNOWN_TOPIC_OR_PARTITION',
     message: (d: { topic: string; link: string }) =>
-      `Topic '${d.topic}' does not exist on the remote cluster of link '${d.link}', or its credentials may not see it.`,
+      `Topic '${d.topic}' does not exist on the remote cluster of link '${d.link}', or the link is not authorized to describe it.`,
   },
   SOURCE_TOPIC_REFUSED: {
     ...invalid,
     kafka: 'POLICY_VIOLATION',
-    message: (d: { topic: string }) => `Topic '${d.topic}' is never mirrored: it belongs to its own cluster.`,
+    message: (d: { topic: string }) => `Topic '${d.topic}' is an internal topic and is never mirrored.`,
   },
   MIRROR_LOOP: {
     ...invalid,
     kafka: 'POLICY_VIOLATION',
     message: (d: { topic: string; of: string }) =>
       `Topic '${d.topic}' would be a mirror of itself: its source is a mirror of ${d.of}.`,
-    hint: () => 'Fail over (or delete) the mirror on the other cluster first.',
+    hint: () => 'Fail over or delete the mirror on the remote cluster first.',
   },
   TOPIC_EXISTS: {
     ...invalid,
@@ -200,7 +202,7 @@ export const linkErrors = {
     restCode: 400,
     message: (d: { topic: string; reason: string; remedy?: string }) =>
       `Mirror topic '${d.topic}' cannot be resumed: ${d.reason}. ${d.remedy ?? 'Delete the topic and create the mirror again'}.`,
-    hint: () => 'The copy that is here stays readable until it is deleted; failover makes it writable.',
+    hint: () => 'The mirror topic stays readable. A failover makes it writable.',
   },
   MIRROR_CANNOT_REVERSE: {
     ...invalid,
@@ -211,21 +213,20 @@ export const linkErrors = {
     ...invalid,
     restCode: 400,
     message: (d: { topic: string; reason: string }) => `Topic '${d.topic}' cannot be restored: ${d.reason}.`,
-    hint: () =>
-      'Where nothing proves what the two sides have in common: delete the topic here and create it as a mirror.',
+    hint: () => 'If no common offset can be verified, delete the topic on this cluster and recreate it as a mirror.',
   },
   MIRROR_TRANSITION_REFUSED: {
     ...invalid,
     restCode: 400,
     message: (d: { topic: string; state: string; verb: string; legal: readonly string[] }) =>
-      `Mirror topic '${d.topic}' is ${d.state}, where ${d.verb} is not possible; possible: ${d.legal.join(', ') || 'nothing'}.`,
+      `Mirror topic '${d.topic}' is ${d.state}, so ${d.verb} is not allowed. Allowed actions: ${d.legal.join(', ') || 'nothing'}.`,
   },
   MIRROR_BUSY: {
     ...unavailable,
     kafka: 'CONCURRENT_TRANSACTIONS',
     message: (d: { topic: string; verb: string; step: string; reason: string }) =>
       `The ${d.verb} of mirror topic '${d.topic}' was accepted and is not finished (${d.step}): ${d.reason}.`,
-    hint: () => 'It is continued until it succeeds; watch the mirror.',
+    hint: () => 'The node retries until it succeeds. Describe the mirror to see its progress.',
   },
   GROUP_NOT_ADOPTABLE: {
     ...invalid,
@@ -248,16 +249,16 @@ export const linkErrors = {
   VERIFICATION_NOT_FOUND: {
     ...missing,
     kafka: 'INVALID_REQUEST',
-    message: (d: { id: string }) => `There is no verification '${d.id}' of this link here.`,
-    hint: () => 'Verifications are forgotten when the node restarts, and when many others have ended since.',
+    message: (d: { id: string }) => `Verification '${d.id}' was not found for this link.`,
+    hint: () => 'A node keeps only its most recent verifications, and discards them when it restarts.',
   },
   VERIFICATIONS_BUSY: {
     status: 429,
     restCode: 429,
     kafka: 'THROTTLING_QUOTA_EXCEEDED',
     retriable: true,
-    message: (d: { max: number }) => `${d.max} verifications are running, which is as many as run at the same time.`,
-    hint: () => 'Wait for one of them or cancel it.',
+    message: (d: { max: number }) => `Too many concurrent verifications (limit ${d.max}).`,
+    hint: () => 'Wait for a verification to finish, or cancel one.',
   },
   CUTOVER_NOT_READY: {
     ...invalid,

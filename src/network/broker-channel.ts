@@ -118,7 +118,7 @@ export class BrokerChannel {
   exchange(request: EncodedRequest): Promise<Buffer> {
     const { apiKey, version, signal, timeoutMs } = request
     const api = apiOf(apiKey)
-    if (!api) throw new TypeError(`no api has the key ${apiKey}`)
+    if (!api) throw new TypeError(`unknown API key ${apiKey}`)
     const label = `${api.name} version ${version}`
     const { promise, resolve, reject } = Promise.withResolvers<Buffer>()
     if (signal?.aborted) reject(signal.reason)
@@ -128,12 +128,12 @@ export class BrokerChannel {
         try {
           resolve(this.#bodyOf(frame, api.responseHeaderVersion(version)))
         } catch (error) {
-          const what = `${label}: the answer of ${this.peer} has no readable header: ${messageOf(error)}`
+          const what = `${label}: the response from ${this.peer} has an invalid header: ${messageOf(error)}`
           reject(new ConnectionError('protocol', what, { cause: error }))
         }
       }
       const id = this.#pending.add({ label, succeed, fail: reject }, timeoutMs, () =>
-        this.#fail('timeout', `no answer to ${label} in ${timeoutMs} ms`),
+        this.#fail('timeout', `no response to ${label} in ${timeoutMs} ms`),
       )
       if (signal) this.#abandonOnAbort(promise, { id, signal, reject })
       const header = { requestApiKey: apiKey, requestApiVersion: version, correlationId: id, clientId: this.#clientId }
@@ -149,7 +149,7 @@ export class BrokerChannel {
 
   /** Closes at once; what waits is rejected with kind closed. */
   close(): void {
-    this.#finish(new ConnectionError('closed', 'the connection was closed here'), undefined)
+    this.#finish(new ConnectionError('closed', 'the connection was closed locally'), undefined)
   }
 
   #abandonOnAbort(
@@ -203,9 +203,9 @@ export class BrokerChannel {
 
   #onFrame(frame: Buffer): void {
     const correlationId = frame.length < 4 ? undefined : frame.readInt32BE(0)
-    if (correlationId === undefined) this.#fail('protocol', `an answer of ${frame.length} bytes`)
+    if (correlationId === undefined) this.#fail('protocol', `a response of only ${frame.length} bytes`)
     else if (!this.#pending.settle(correlationId, frame))
-      this.#fail('protocol', `an answer to request ${correlationId}, which was not asked`)
+      this.#fail('protocol', `a response with unexpected correlation id ${correlationId}`)
   }
 
   /** Skips the response header. */

@@ -179,7 +179,7 @@ test('a request without an answer closes the connection and fails what waits beh
   const answers = [
     connection.send(MetadataApi, { topics: [] }),
     connection.send(MetadataApi, { topics: [] }, { timeoutMs: 5000 }),
-  ].map(answer => assert.rejects(answer, kind('timeout', /no answer to Metadata version 13 in 1000 ms/)))
+  ].map(answer => assert.rejects(answer, kind('timeout', /no response to Metadata version 13 in 1000 ms/)))
   await clock.advance(1000)
   await Promise.all(answers)
   assert.equal(connection.isOpen, false)
@@ -215,7 +215,7 @@ test('a broker that goes away fails what waits and resolves closed with the reas
 
 test('closing fails what waits and resolves closed without a reason', async t => {
   const { connection } = await start(t, () => new Promise(() => {}))
-  const answer = assert.rejects(connection.send(MetadataApi, { topics: [] }), kind('closed', /closed here/))
+  const answer = assert.rejects(connection.send(MetadataApi, { topics: [] }), kind('closed', /closed locally/))
   connection.close()
   connection.close()
   await answer
@@ -243,8 +243,8 @@ test('garbage and answers nobody asked for are protocol failures', async t => {
   for (const [bytes, message] of [
     [Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'), /speaks HTTP/],
     [Buffer.from([0x15, 3, 3, 0, 2, 2, 70]), /it expects TLS/],
-    [frameOf(Buffer.from([0, 0, 9, 9])), /request 2313, which was not asked/],
-    [frameOf(Buffer.from([0])), /an answer of 1 bytes/],
+    [frameOf(Buffer.from([0, 0, 9, 9])), /unexpected correlation id 2313/],
+    [frameOf(Buffer.from([0])), /a response of only 1 bytes/],
   ] as const) {
     const port = await startRaw(t, (_frame, socket) => socket.write(bytes))
     await assert.rejects(BrokerConnection.connect(options(port)), kind('protocol', message))

@@ -62,7 +62,7 @@ test('a broker that accepts and says nothing runs into the request timeout', asy
   const port = await startRaw(t, () => asked.resolve())
   const attempt = assert.rejects(
     BrokerConnection.connect(options(port, { clock })),
-    kind('timeout', /no answer to ApiVersions version 4 in 5000 ms/),
+    kind('timeout', /no response to ApiVersions version 4 in 5000 ms/),
   )
   await asked.promise
   await clock.advance(5000)

@@ -101,7 +101,7 @@ async function dialAddress(options: DialOptions, address: string, timeoutMs: num
   try {
     const answer = await inTime(outcome, options, timeoutMs)
     if (answer === undefined)
-      throw new ConnectionError('timeout', `${address} did not answer in ${Math.round(timeoutMs)} ms`)
+      throw new ConnectionError('timeout', `${address} did not respond in ${Math.round(timeoutMs)} ms`)
     if (answer instanceof ConnectionError) throw answer
     return answer
   } catch (error) {

@@ -273,7 +273,7 @@ export class ServerConnection implements ClientContext {
       }
     } else {
       const { mechanism, failureDelayMs } = login
-      this.#logger.warn('a login failed', { client: this.remoteAddress, mechanism, reason: failure })
+      this.#logger.warn('authentication failed', { client: this.remoteAddress, mechanism, reason: failure })
       this.#draining = true
       await sleep(this.#settings.clock, failureDelayMs, this.signal)
     }

@@ -47,9 +47,8 @@ export const restErrors = {
     restCode: 40902,
     kafka: 'INVALID_REQUEST',
     retriable: false,
-    message: (_: undefined) =>
-      'this node is standalone: it is the whole cluster, and nothing can be moved to another node',
-    hint: () => 'partitions move between nodes that have joined an Apache Kafka cluster',
+    message: (_: undefined) => 'this node is standalone, so there is no other node to move partitions to',
+    hint: () => 'partitions can be moved only in joined mode',
   },
   NODE_NOT_FOUND: {
     status: 404,
@@ -63,8 +62,8 @@ export const restErrors = {
     restCode: 40002,
     kafka: 'INVALID_REQUEST',
     retriable: false,
-    message: (d: { node: number }) => `node ${d.node} is standalone: it is the whole cluster`,
-    hint: () => 'only nodes that have joined an Apache Kafka cluster can be removed from it',
+    message: (d: { node: number }) => `node ${d.node} is standalone and cannot be unregistered`,
+    hint: () => 'nodes can be unregistered only in joined mode',
   },
   GROUP_NOT_FOUND: {
     status: 404,
@@ -93,7 +92,7 @@ export const restErrors = {
     kafka: 'COORDINATOR_NOT_AVAILABLE',
     retriable: true,
     message: (d: { nodeId: number; reason: string }) =>
-      `the link coordinator, node ${d.nodeId}, could not be asked: ${d.reason}`,
+      `the request to the link coordinator, node ${d.nodeId}, failed: ${d.reason}`,
     hint: () => 'try again in a moment',
   },
   BODY_INVALID: {
@@ -108,17 +107,16 @@ export const restErrors = {
     restCode: 40301,
     kafka: 'CLUSTER_AUTHORIZATION_FAILED',
     retriable: false,
-    message: (d: { host: string }) =>
-      `requests without a login are answered only under an address of this machine, not as "${d.host}"`,
-    hint: () => 'use 127.0.0.1, [::1] or localhost, name the host in rest.advertised.listeners, or log in',
+    message: (d: { host: string }) => `unauthenticated requests must use a local host name, not "${d.host}"`,
+    hint: () => 'use 127.0.0.1, [::1] or localhost, add the host to rest.advertised.listeners, or authenticate',
   },
   FOREIGN_PAGE: {
     status: 403,
     restCode: 40301,
     kafka: 'CLUSTER_AUTHORIZATION_FAILED',
     retriable: false,
-    message: (d: { origin: string }) => `a page of ${d.origin} may not change anything here`,
-    hint: () => 'use the page of this node, the command line, or a client that is no browser',
+    message: (d: { origin: string }) => `cross-origin changes from ${d.origin} are not allowed`,
+    hint: () => 'use the web UI of this node, the CLI, or another non-browser client',
   },
   ACCESS_DENIED: {
     status: 403,
@@ -134,22 +132,23 @@ export const restErrors = {
     restCode: 40101,
     kafka: 'SASL_AUTHENTICATION_FAILED',
     retriable: false,
-    message: () => 'this needs a login',
-    hint: () => 'send user and password (HTTP Basic), or a client certificate where the listener asks for one',
+    message: () => 'authentication is required',
+    hint: () => 'send user and password (HTTP Basic), or a client certificate if the listener accepts one',
   },
   LOGIN_REFUSED: {
     status: 401,
     restCode: 40101,
     kafka: 'SASL_AUTHENTICATION_FAILED',
     retriable: false,
-    message: (d: { reason: string }) => `the login failed: ${d.reason}`,
+    message: (d: { reason: string }) => `authentication failed: ${d.reason}`,
   },
   LOGIN_LIMITED: {
     status: 429,
     restCode: 429,
     kafka: 'SASL_AUTHENTICATION_FAILED',
     retriable: true,
-    message: (_: { seconds: number }) => 'too many logins failed or are being checked; this one was not looked at',
+    message: (_: { seconds: number }) =>
+      'too many failed or concurrent authentication attempts; the credentials were not checked',
     hint: (d: { seconds: number }) => `try again in ${d.seconds} s`,
   },
   SELECTION_INVALID: {
@@ -157,21 +156,21 @@ export const restErrors = {
     restCode: 40002,
     kafka: 'INVALID_REQUEST',
     retriable: false,
-    message: () => 'give either mirror_topic_names or mirror_topic_name_pattern, and not both',
+    message: () => 'specify exactly one of mirror_topic_names and mirror_topic_name_pattern',
   },
   TOO_MANY_LISTENERS: {
     status: 429,
     restCode: 429,
     kafka: 'THROTTLING_QUOTA_EXCEEDED',
     retriable: true,
-    message: (d: { max: number }) => `${d.max} clients listen to events, which is as many as may`,
+    message: (d: { max: number }) => `too many event stream clients (limit ${d.max})`,
   },
   NOT_READY: {
     status: 503,
     restCode: 50003,
     kafka: 'COORDINATOR_LOAD_IN_PROGRESS',
     retriable: true,
-    message: (d: { reasons: string }) => `this node cannot answer for links yet: ${d.reasons}`,
+    message: (d: { reasons: string }) => `this node is not ready for link requests: ${d.reasons}`,
     hint: () => 'try again in a moment',
   },
 } satisfies ErrorTable

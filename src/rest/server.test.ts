@@ -231,7 +231,7 @@ test('a node that is ready but does not coordinate the links says why', async ()
   const { statusCode, body } = await app.inject(`${BASE}/links`)
   deepStrictEqual(
     [statusCode, JSON.parse(body).message],
-    [503, 'this node cannot answer for links yet: it lacks a key'],
+    [503, 'this node is not ready for link requests: it lacks a key'],
   )
 })
 

@@ -178,7 +178,7 @@ export class BrokerPool {
       } catch (error) {
         signal?.throwIfAborted()
         if (!isConnectionFailure(error)) throw sourceErrorOf(error)
-        this.#options.logger.debug('a source broker did not answer', {
+        this.#options.logger.debug('a source broker did not respond', {
           broker: id,
           error: sourceErrorOf(error).message,
         })
@@ -266,7 +266,7 @@ export class BrokerPool {
     const where = `${connection.host}:${connection.port}`
     throw new SourceError(
       'cluster-id',
-      `${where} belongs to cluster ${clusterId}, the link is bound to cluster ${pinned}`,
+      `${where} belongs to cluster ${clusterId}, but the link is bound to cluster ${pinned}`,
     )
   }
 

@@ -46,7 +46,7 @@ test('one reachable bootstrap server is enough; without any, the failure names t
 test('another cluster than the pinned one answers no question', async t => {
   const { open, until } = await startBench(t)
   const other = open({ clusterId: 'expected' })
-  const expected = failure('cluster-id', /belongs to cluster fake-cluster, the link is bound to cluster expected/)
+  const expected = failure('cluster-id', /belongs to cluster fake-cluster, but the link is bound to cluster expected/)
   await assert.rejects(during(until, other.describeCluster()), expected)
   await assert.rejects(during(until, other.describeTopics('all')), expected)
   const free = open({ clusterId: undefined })

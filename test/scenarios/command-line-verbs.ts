@@ -34,7 +34,7 @@ export const linkVerbs = (bootstrap: string, clusterId: string): readonly Verb[]
     verb('link describe west', /State +ACTIVE/),
     verb('link configuration list west', /dest\.cluster\.id +\S{22} +true +true/),
     verb('link configuration update west --config acl.sync.ms=7000', /^Updated cluster link "west"\.\n$/),
-    verb('link update west --reset acl.sync.ms --dry-run', /^\[DRY RUN\] Updated/),
+    verb('link update west --reset acl.sync.ms --dry-run', /^\[DRY RUN\] Would update/),
     verb('link task list west', /ConsumerOffsetSync +\S+/),
     verb('link task run west TopicConfigsSync', /was started/),
     verb('link source-topics west --not-mirrored', /orders/),

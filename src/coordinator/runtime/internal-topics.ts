@@ -53,7 +53,7 @@ export async function ensureInternalTopic(
   const replicationFactor = Math.max(1, Math.min(definition.replicationFactor, available))
   const topic = { name, partitions, replicationFactor, assignments: new Map<number, number[]>(), configs }
   const [created] = await controller.createTopics([topic], { validateOnly: false })
-  const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no answer' }
+  const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no response' }
   if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
   throw new CoordinatorError(
     ErrorCode.COORDINATOR_NOT_AVAILABLE,

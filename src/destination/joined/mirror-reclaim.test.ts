@@ -73,7 +73,7 @@ test('records of others are never cut: the mirror fails', async () => {
 
 test('nothing is touched while the state is not known, nor of a topic that is no mirror any more', async () => {
   const unknown = await ledAgain([marker(2)], { kind: 'unknown' })
-  await rejects(unknown.again(), /not known yet/)
+  await rejects(unknown.again(), /not loaded yet/)
   equal(unknown.partition.log.logEndOffset, 3)
   await unknown.bench.close()
   const ordinary = await ledAgain([record(2)], { kind: 'ordinary' })

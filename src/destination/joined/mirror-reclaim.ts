@@ -42,7 +42,7 @@ export class MirrorReclaim {
     const { topicId, topic, index, log, leaderEpoch } = partition
     if (this.#reclaimed.get(partition) === leaderEpoch) return
     const leadership = this.#o.leadershipOf(topicId, { topic, partition: index })
-    if (leadership.kind === 'unknown') throw new Error('what was mirrored is not known yet')
+    if (leadership.kind === 'unknown') throw new Error('the mirror state is not loaded yet')
     if (leadership.kind === 'mirror') {
       const tail = await foreignTail(log, leadership.ledEpochs)
       if (tail?.firstRecord === undefined) {

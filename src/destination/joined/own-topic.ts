@@ -46,7 +46,7 @@ export class OwnTopic {
     const all = new Map([...configs, ['min.insync.replicas', String(place.minInsyncReplicas)]])
     const topic = { name, partitions: -1, replicationFactor: -1, assignments: new Map([[0, place.replicas]]) }
     const [created] = await controller.createTopics([{ ...topic, configs: all }], { validateOnly: false })
-    const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no answer' }
+    const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no response' }
     if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
       throw new Error(`${name} could not be created: ${messageOf(errorMessage ?? errorCode)}`)
   }

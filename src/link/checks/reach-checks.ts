@@ -24,25 +24,24 @@ export const stepOf: Readonly<Record<SourceFailure, LinkCheckName>> = {
 }
 
 export const hintOf: Readonly<Partial<Record<SourceFailure, string>>> = {
-  dns: 'Correct the host names in bootstrap.servers, or the name service of this node.',
-  tcp: 'Is the remote cluster up, is the port right, and does a firewall let this node through?',
-  timeout: 'Does a firewall drop the packets, or does the listener expect TLS (security.protocol)?',
-  tls: 'Compare ssl.truststore.* with the certificates of the remote cluster, and its names with bootstrap.servers.',
-  login: 'Compare sasl.mechanism and sasl.jaas.config with the users of the remote cluster.',
-  secret:
-    'Give this node the key that the secret was encrypted with (lockstep.secret.key.file), or set the secret again.',
+  dns: 'Check the host names in bootstrap.servers and the DNS configuration of this node.',
+  tcp: 'Check that the remote cluster is running, the port is correct, and no firewall blocks this node.',
+  timeout: 'Check whether a firewall drops the packets or the listener expects TLS (security.protocol).',
+  tls: "Check that ssl.truststore.* trusts the remote cluster's certificates, and that their host names match bootstrap.servers.",
+  login: 'Check sasl.mechanism and the credentials in sasl.jaas.config.',
+  secret: 'Add the key that encrypted the secret to lockstep.secret.key.file, or set the secret again.',
   'advertised-listener':
-    'Let the remote cluster advertise addresses that this node can resolve and reach (advertised.listeners).',
-  protocol: 'Is this a Kafka listener, and is security.protocol that of the listener?',
+    'Set advertised.listeners on the remote cluster to addresses that this node can resolve and reach.',
+  protocol: 'Check that the address is a Kafka listener and that security.protocol matches it.',
   'unsupported-version': 'Sources must run Kafka 2.1 or newer.',
-  authorization: 'Grant the rights to the user of the link.',
+  authorization: "Grant the missing permissions to the link's principal.",
 }
 
 const passedMessages: Partial<Record<LinkCheckName, string>> = {
-  DNS: 'The bootstrap servers have addresses.',
+  DNS: 'The host names of the bootstrap servers resolve.',
   TCP: 'The bootstrap servers accept connections.',
-  TLS: 'The certificates of both sides are accepted.',
-  LOGIN: 'The remote cluster accepts the login.',
+  TLS: 'The TLS handshake succeeded.',
+  LOGIN: 'SASL authentication succeeded.',
 }
 
 const EPOCH_API = 'OffsetForLeaderEpoch'
@@ -91,7 +90,7 @@ function checkBootstrap(checks: CheckList, { bootstrap, clusterId }: SourceSurve
     if (at !== undefined && steps.indexOf(step) >= steps.indexOf(at)) break
     if (step === 'TLS' && !/SSL$/.test(securityProtocol)) checks.skipped(step, 'The link does not use TLS.')
     else if (step === 'LOGIN' && !securityProtocol.startsWith('SASL_'))
-      checks.skipped(step, 'The link does not log in.')
+      checks.skipped(step, 'The link does not use SASL.')
     // Versions are asked for before the login.
     else if (step !== 'LOGIN' || at === undefined) checks.passed(step, passedMessages[step] ?? '')
   }
@@ -114,7 +113,7 @@ function checkBootstrap(checks: CheckList, { bootstrap, clusterId }: SourceSurve
 const rankOf = (error: SourceError): number => steps.indexOf(stepOf[error.failure])
 
 const unanswered = (found: readonly { server: SurveyedAddress; error: SourceError }[]): string =>
-  `Some bootstrap servers do not answer: ${found.map(({ error }) => error.message).join('; ')}.`
+  `Some bootstrap servers are not responding: ${found.map(({ error }) => error.message).join('; ')}.`
 
 export function checkClusterId(
   checks: CheckList,

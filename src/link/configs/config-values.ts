@@ -42,5 +42,5 @@ const neverCopied: ReadonlySet<string> = new Set([
 
 export function includeListProblem(keys: readonly string[]): string | undefined {
   const refused = keys.find(key => neverCopied.has(key))
-  return refused === undefined ? undefined : `may not list ${refused}, which belongs to each cluster alone`
+  return refused === undefined ? undefined : `must not list ${refused}, which is specific to each cluster`
 }

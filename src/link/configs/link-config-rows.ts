@@ -73,32 +73,35 @@ const generalRows = {
   'consumer.group.prefix.enable': booleanRow({
     default: false,
     mutable: false,
-    doc: 'Also puts the prefix before the names of synced groups.',
+    doc: 'Also adds the prefix to the names of synced groups.',
   }),
   'cluster.link.retry.timeout.ms': ms(
     300_000,
-    'How long a missing topic or a refused access is retried before FAILED.',
+    'How long a missing topic or an authorization failure is retried before the state becomes FAILED.',
     0,
   ),
   'availability.check.ms': ms(60_000, 'Interval between availability probes of the remote cluster.'),
   'availability.check.consecutive.failure.threshold': intRow({
     default: 5,
     min: 1,
-    doc: 'Failed probes in a row before the link is UNAVAILABLE.',
+    doc: 'Number of consecutive failed probes before the link is UNAVAILABLE.',
   }),
 }
 
 const syncRows = {
   'acl.sync.enable': booleanRow({ default: false, doc: 'Syncs ACLs. Cannot be combined with cluster.link.prefix.' }),
-  'acl.sync.ms': ms(5000, 'Period of the ACL sync.', 1000),
-  'acl.filters': aclFiltersRow('Which ACLs are copied.'),
-  'consumer.offset.sync.enable': booleanRow({ default: false, doc: 'Copies group offsets; false clears the filters.' }),
-  'consumer.offset.sync.ms': ms(30_000, 'Period of the group offset sync.', 1000),
+  'acl.sync.ms': ms(5000, 'Interval between ACL syncs.', 1000),
+  'acl.filters': aclFiltersRow('JSON filters that select the ACLs to sync.'),
+  'consumer.offset.sync.enable': booleanRow({
+    default: false,
+    doc: 'Syncs group offsets. Setting it to false clears the filters.',
+  }),
+  'consumer.offset.sync.ms': ms(30_000, 'Interval between group offset syncs.', 1000),
   'consumer.offset.group.filters': nameFiltersRow(
     'groupFilters',
-    'Which groups are copied; on bidirectional links also in which direction (topicTypes LOCAL_MIRROR, REMOTE_MIRROR).',
+    'JSON filters that select the groups to sync. On bidirectional links, topicTypes (LOCAL_MIRROR, REMOTE_MIRROR) selects the direction.',
   ),
-  'topic.config.sync.ms': ms(5000, 'Period of the topic config sync.', 1000),
+  'topic.config.sync.ms': ms(5000, 'Interval between topic config syncs.', 1000),
   'topic.config.sync.include': listRow({
     default: defaultIncludedTopicConfigs,
     check: includeListProblem,
@@ -106,10 +109,13 @@ const syncRows = {
   }),
   'auto.create.mirror.topics.enable': booleanRow({
     default: false,
-    doc: 'Creates mirrors of matching topics by itself; false clears the filters.',
+    doc: 'Creates mirrors of matching topics automatically. Setting it to false clears the filters.',
   }),
-  'auto.create.mirror.topics.filters': nameFiltersRow('topicFilters', 'Which topics are mirrored automatically.'),
-  'auto.create.mirror.topics.interval.ms': ms(300_000, 'Period of the discovery of new topics.', 1000),
+  'auto.create.mirror.topics.filters': nameFiltersRow(
+    'topicFilters',
+    'JSON filters that select the topics to mirror automatically.',
+  ),
+  'auto.create.mirror.topics.interval.ms': ms(300_000, 'Interval between checks for new source topics.', 1000),
   'mirror.start.offset.spec': {
     type: 'string',
     default: 'earliest',
@@ -164,7 +170,7 @@ const fetchRows = {
   'replica.socket.receive.buffer.bytes': intRow({
     default: -1,
     min: -1,
-    doc: 'Receive buffer; accepted without effect: the system chooses (-1).',
+    doc: 'Socket receive buffer. Ignored, because the operating system sizes the buffer.',
   }),
   'metadata.max.age.ms': longMs(300_000, 'Interval between refreshes of the source metadata, capped at 30 seconds.'),
   'request.timeout.ms': ms(30_000, 'A request times out after this long without receiving a byte.'),
@@ -175,7 +181,7 @@ const fetchRows = {
     long: true,
     doc: 'Idle connections are closed after this time; -1 keeps them open.',
   }),
-  'socket.connection.setup.timeout.ms': longMs(10_000, 'How long a connection may take to open.'),
+  'socket.connection.setup.timeout.ms': longMs(10_000, 'Initial timeout for establishing a connection.'),
   'socket.connection.setup.timeout.max.ms': longMs(
     30_000,
     'Upper limit of the connection timeout, which grows after each failure.',
@@ -183,7 +189,7 @@ const fetchRows = {
   'client.dns.lookup': enumRow({
     default: 'use_all_dns_ips',
     values: ['use_all_dns_ips', 'resolve_canonical_bootstrap_servers_only'],
-    doc: 'All addresses of a name are tried; the second value also replaces bootstrap servers by their canonical names.',
+    doc: 'Both values try every IP address of a host. The second also resolves bootstrap servers to their canonical names.',
   }),
   'default.api.timeout.ms': ms(60_000, 'Timeout of a request to the source, including retries.'),
   'mirror.max.bytes.per.second': intRow({

@@ -51,7 +51,7 @@ test('bad values are refused with what is allowed', () => {
   refused({ 'cluster.link.prefix': 'a b' }, 'LINK_CONFIG_INVALID', /letters/)
   refused({ 'cluster.link.prefix': 'x'.repeat(101) }, 'LINK_CONFIG_INVALID', /100/)
   refused({ 'mirror.start.offset.spec': 'yesterday' }, 'LINK_CONFIG_INVALID', /ISO-8601/)
-  refused({ 'topic.config.sync.include': 'min.insync.replicas' }, 'LINK_CONFIG_INVALID', /belongs to each cluster/)
+  refused({ 'topic.config.sync.include': 'min.insync.replicas' }, 'LINK_CONFIG_INVALID', /is specific to each cluster/)
   refused({ 'acl.filters': '{' }, 'LINK_CONFIG_INVALID', /JSON/)
   const filters = (filter: object) => ({ 'consumer.offset.group.filters': JSON.stringify({ groupFilters: [filter] }) })
   const filter = { name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }
@@ -104,7 +104,7 @@ test('secrets are sealed once, and never repeated in a message', () => {
     )
   throws(
     () => parse(sasl),
-    (error: Error) => /secrets cannot be stored here/.test(error.message) && !error.message.includes('geheim'),
+    (error: Error) => /this node cannot store secrets/.test(error.message) && !error.message.includes('geheim'),
   )
 })
 
@@ -147,7 +147,7 @@ test('describe lists every property, defaults marked, secrets hidden', () => {
     type: 'int',
     defaultValue: '5000',
     allowed: '1000 or more',
-    documentation: 'Period of the ACL sync.',
+    documentation: 'Interval between ACL syncs.',
   })
   equal(view('link.mode')?.isReadOnly, true)
   equal(view('sasl.jaas.config')?.value, null)

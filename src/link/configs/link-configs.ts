@@ -168,5 +168,5 @@ function sealed(key: LinkConfigKey, text: string, secrets: SecretBox | undefined
   const problem = secretProblem(key, text)
   if (problem !== undefined) throw linkError('LINK_CONFIG_INVALID', { key, problem })
   if (secrets) return secrets.seal(key, text)
-  throw linkError('LINK_CONFIG_UNSUPPORTED', { key, value: '(hidden)', reason: 'secrets cannot be stored here' })
+  throw linkError('LINK_CONFIG_UNSUPPORTED', { key, value: '(hidden)', reason: 'this node cannot store secrets' })
 }

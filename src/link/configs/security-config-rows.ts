@@ -11,25 +11,25 @@ const saslRows = {
   'sasl.login.callback.handler.class': text(
     'IAMOAuthBearerLoginCallbackHandler selects AWS IAM. Other classes are ignored.',
   ),
-  'sasl.oauthbearer.token.endpoint.url': text('Where OAuth tokens come from.'),
+  'sasl.oauthbearer.token.endpoint.url': text('URL of the OAuth token endpoint.'),
 }
 
 const sslRows = {
-  'ssl.cipher.suites': listRow({ doc: 'Cipher suites that may be used; not set = those of the TLS versions.' }),
-  'ssl.enabled.protocols': listRow({ default: ['TLSv1.2', 'TLSv1.3'], doc: 'TLS versions that may be used.' }),
-  'ssl.protocol': stringRow({ default: 'TLSv1.3', doc: 'Newest TLS version that is tried.' }),
+  'ssl.cipher.suites': listRow({ doc: 'Enabled cipher suites. If not set, the defaults of the TLS versions apply.' }),
+  'ssl.enabled.protocols': listRow({ default: ['TLSv1.2', 'TLSv1.3'], doc: 'Enabled TLS versions.' }),
+  'ssl.protocol': stringRow({ default: 'TLSv1.3', doc: 'Highest TLS version to use.' }),
   'ssl.endpoint.identification.algorithm': stringRow({
     default: 'https',
     doc: 'Host names are verified unless this is set to the empty value.',
   }),
   'ssl.keystore.type': text('PEM, PKCS12 or JKS. Detected from the content if not set.'),
-  'ssl.keystore.location': text('File with the key of the client.'),
+  'ssl.keystore.location': text('Key store file with the client key and certificate.'),
   'ssl.keystore.password': secret('Password of the key store.'),
   'ssl.keystore.key': secret('Private key as PEM.'),
   'ssl.keystore.certificate.chain': text('Certificate chain as PEM.'),
   'ssl.key.password': secret('Password of the private key.'),
   'ssl.truststore.type': text('PEM, PKCS12 or JKS. Detected from the content if not set.'),
-  'ssl.truststore.location': text('File with the certificates that are trusted.'),
+  'ssl.truststore.location': text('Trust store file.'),
   'ssl.truststore.password': secret('Password of the trust store.'),
   'ssl.truststore.certificates': secret('Trusted certificates as PEM.'),
 }

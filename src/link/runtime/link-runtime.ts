@@ -299,14 +299,17 @@ export class LinkRuntime {
     const link = desired.link(this.linkId)
     if (!link) return
     if (found === destination.clusterId)
-      throw new SourceError('cluster-id', `the cluster at these addresses is this cluster itself (${found})`)
+      throw new SourceError('cluster-id', `the bootstrap servers belong to this cluster itself (${found})`)
     if (link.remoteClusterId === undefined) {
       if (!this.#parts.coordinates())
         throw new SourceError('retriable', 'the link coordinator has not reached the remote cluster yet')
-      logger.info('the id of the remote cluster is pinned', { remoteClusterId: found })
+      logger.info('pinned the remote cluster id', { remoteClusterId: found })
       await linkChanges.update(this.linkId, current => ({ ...current, remoteClusterId: found }))
     } else if (link.remoteClusterId !== found)
-      throw new SourceError('cluster-id', `cluster ${found} answers, the link belongs to ${link.remoteClusterId}`)
+      throw new SourceError(
+        'cluster-id',
+        `the bootstrap servers belong to cluster ${found}, but the link is bound to ${link.remoteClusterId}`,
+      )
   }
 }
 

@@ -50,7 +50,8 @@ test('a refusal names the state, the verb and the legal verbs', () => {
   const stopped = sampleMirror({ state: 'STOPPED' })
   throws(() => transition(stopped, { ...detail, event: 'failover' }), code('MIRROR_ALREADY_STOPPED'))
   throws(() => transition(stopped, { ...detail, event: 'pause' }), {
-    message: "Mirror topic 'orders' is STOPPED, where pause is not possible; possible: truncate-and-restore, delete.",
+    message:
+      "Mirror topic 'orders' is STOPPED, so pause is not allowed. Allowed actions: truncate-and-restore, delete.",
   })
 })
 

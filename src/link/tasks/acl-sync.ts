@@ -182,7 +182,7 @@ async function create(parts: AclSyncParts, acls: readonly AclBinding[]): Promise
     refused.map(({ acl }) => acl),
   )
   const created = acls.length - refused.length
-  if (created > 0) logger.info('ACLs are created as at the source', { created })
+  if (created > 0) logger.info('creating ACLs from the source', { created })
 }
 
 /** Deleted with the last link that owns it; forgotten after, so that a crash only repeats the deletion. */
@@ -197,7 +197,7 @@ async function release(parts: AclSyncParts, acls: readonly AclBinding[]): Promis
     acls.filter(acl => !kept.has(aclText(acl))),
   )
   const deleted = unshared.length - refused.length
-  if (deleted > 0) logger.info('ACLs that the source does not have any more are deleted', { deleted })
+  if (deleted > 0) logger.info('deleting ACLs that were removed at the source', { deleted })
 }
 
 function portions(acls: readonly AclBinding[]): AclBinding[][] {

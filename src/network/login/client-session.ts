@@ -122,7 +122,10 @@ function givenUp(channel: BrokerChannel, signal: AbortSignal | undefined) {
   const { promise, reject } = Promise.withResolvers<never>()
   promise.catch(() => {})
   void channel.closed.then(reason =>
-    reject(reason ?? new ConnectionError('closed', `login at ${channel.peer}: the connection was closed here`)),
+    reject(
+      reason ??
+        new ConnectionError('closed', `authentication with ${channel.peer} failed: the connection was closed locally`),
+    ),
   )
   const onAbort = () => reject(signal?.reason)
   if (signal?.aborted) onAbort()

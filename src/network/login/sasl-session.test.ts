@@ -122,7 +122,7 @@ test('wrong passwords, unknown users, bad tokens and other mechanisms fail as a 
   )
   await refused(scramClient('SCRAM-SHA-256', alice), /offers PLAIN, SCRAM-SHA-512, OAUTHBEARER/)
   assert.ok(listener.logger.lines.every(line => !/secret|hunter2/.test(line)))
-  assert.equal(listener.logger.lines.filter(line => line.includes('a login failed')).length, 6)
+  assert.equal(listener.logger.lines.filter(line => line.includes('authentication failed')).length, 6)
 })
 
 test('a failed login is answered after the delay, then the connection closes', async t => {
@@ -132,7 +132,7 @@ test('a failed login is answered after the delay, then the connection closes', a
     connect(t, listener, plainClient({ user: 'alice', password: 'no' })),
     failure('login', /Invalid/),
   )
-  while (!listener.logger.lines.some(line => line.includes('a login failed'))) await tick()
+  while (!listener.logger.lines.some(line => line.includes('authentication failed'))) await tick()
   assert.equal(listener.server.connectionCount, 1)
   await clock.advance(50)
   await failed
@@ -239,7 +239,7 @@ test('the life of a token bounds the session, and a renewal must be for the same
   name = 'mallory'
   await clock.advance(4250)
   const renewal = assert.rejects(whoAmI(connection), failure('login', /Cannot change principals.*from User.alice/))
-  while (!listener.logger.lines.some(line => line.includes('a login failed'))) await tick()
+  while (!listener.logger.lines.some(line => line.includes('authentication failed'))) await tick()
   await clock.advance(50)
   await renewal
   assert.equal(connection.isOpen, false)
@@ -277,7 +277,7 @@ test('a handshake that renews nothing is an ordinary request, and another mechan
     assert.equal(answer.readInt16BE(4), sessionMsMax === 0 ? ErrorCode.ILLEGAL_SASL_STATE : 0)
     if (sessionMsMax === 0) continue
     await client.write(frameOf(Buffer.from('n,,n=alice,r=abc')))
-    while (!listener.logger.lines.some(line => line.includes('a login failed'))) await tick()
+    while (!listener.logger.lines.some(line => line.includes('authentication failed'))) await tick()
     await clock.advance(50)
     await client.closed
     assert.equal(client.unread, 0)

@@ -184,9 +184,9 @@ async function watchPlacement({ settings, environment, startup }: Start, of: Clu
     if (topic.startsWith('__lockstep_')) return undefined
     switch (engine.fences.leadershipOf(topicId, { topic, partition }).kind) {
       case 'unknown':
-        return 'what was mirrored is not known yet'
+        return 'the mirror state is not loaded yet'
       case 'ordinary':
-        return 'its link takes it over, or gives it back'
+        return 'its link is converting it to or from a mirror'
       case 'mirror':
         return undefined
     }
@@ -254,8 +254,8 @@ function startLinks({ settings, environment: { logger } }: Start, { engine, cont
   engine.start().catch(error => logger.error('the link engine did not start', { error: messageOf(error) }))
   for (const warning of aclWarnings(settings, controller.image)) logger.warn(warning)
   void checkPeerKey(settings, controller.image).then(({ problem, warning }) => {
-    if (problem !== undefined) logger.error('this node cannot work with the others', { problem })
-    if (warning !== undefined) logger.warn('this node may not be able to work with the others', { warning })
+    if (problem !== undefined) logger.error('this node is incompatible with the other nodes', { problem })
+    if (warning !== undefined) logger.warn('this node may be incompatible with the other nodes', { warning })
   })
 }
 

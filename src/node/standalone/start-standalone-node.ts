@@ -141,7 +141,7 @@ function nodeOf(of: {
   ]
   return {
     health: { notReadyReasons },
-    unregister: () => Promise.reject(new Error('a standalone node is its whole cluster')),
+    unregister: () => Promise.reject(new Error('a standalone node has no other nodes')),
     nodes: ({ restUrl }) => [
       standaloneNode({ ...of, image: of.controller.image, restUrl, notReady: notReadyReasons(), faults: of.faults() }),
     ],

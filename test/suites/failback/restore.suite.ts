@@ -142,5 +142,5 @@ test('what cannot be proven is not cut', async () => {
     match(row?.error_message ?? '', /nothing tells what partition 0 has in common/)
   })
   const mirrored = await west.link.restore(topic)
-  match(mirrored?.error_message ?? '', /is ACTIVE, where restore is not possible/)
+  match(mirrored?.error_message ?? '', /is ACTIVE, so restore is not allowed/)
 })

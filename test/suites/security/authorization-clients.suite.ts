@@ -227,7 +227,7 @@ test('REST asks who comes, and the command line says so', { skip }, async () => 
   const as = (user: string, password: string, ...args: string[]) =>
     lockstep(guarded, args, { LOCKSTEP_USER: user, LOCKSTEP_PASSWORD: password })
   const nobody = await lockstep(guarded, ['topic', 'list'])
-  match(nobody.stderr, /this needs a login/)
+  match(nobody.stderr, /authentication is required/)
   const wrong = await as('admin', 'guess', 'topic', 'list')
   match(wrong.stderr, /wrong user or password/)
   strictEqual((await as('admin', 'admin-secret', 'topic', 'create', 'orders')).status, 0)

@@ -190,5 +190,5 @@ test('no secret is shown: not in the log, not by describing configs', { skip }, 
     ok(!answer.out.includes(secret), secret)
     ok(!node.output.includes(secret), secret)
   }
-  match(node.output, /a login failed/)
+  match(node.output, /authentication failed/)
 })

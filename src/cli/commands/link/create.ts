@@ -19,6 +19,7 @@ export const createLink: CommandAction<Options> = async (context, [name = ''], o
     lines: [
       `${isDry ? '[DRY RUN] ' : ''}Created cluster link "${name}" with configs:`,
       ...shown.map(([key, value]) => `"${key}"="${value}"`),
+      ...(isDry ? ['[DRY RUN] Nothing was changed.'] : []),
     ],
     data: {
       link_name: name,

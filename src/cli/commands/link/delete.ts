@@ -45,8 +45,10 @@ async function deleteLink(context: CommandContext, name: string, options: Option
   const { dryRun: isDry = false } = options
   const report = await askNode(context, name, { ...options, dryRun: isDry })
   if (context.format === 'human') {
-    const also = report.failed_over?.length ? `, failed over: ${report.failed_over.join(', ')}` : ''
-    context.terminal.out(`${isDry ? '[DRY RUN] ' : ''}Deleted cluster link "${name}"${also}.\n`)
+    const also = report.failed_over?.length
+      ? `, ${isDry ? 'failing' : 'failed'} over: ${report.failed_over.join(', ')}`
+      : ''
+    context.terminal.out(`${isDry ? '[DRY RUN] Would delete' : 'Deleted'} cluster link "${name}"${also}.\n`)
     for (const warning of report.warnings) context.terminal.err(`Warning: ${warning}\n`)
   }
   return { link_name: name, deleted: !isDry, failed_over: report.failed_over ?? [], warnings: report.warnings }

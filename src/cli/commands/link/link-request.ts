@@ -45,7 +45,7 @@ export function linkRequest(options: LinkOptions): {
   const unfitting = ENDS.find(end => end !== other && options[`${end}BootstrapServer`] !== undefined)
   if (unfitting)
     throw new UsageError(
-      `--${unfitting}-bootstrap-server does not fit link.mode ${mode}: use --${other}-bootstrap-server`,
+      `--${unfitting}-bootstrap-server is not valid with link.mode ${mode}: use --${other}-bootstrap-server`,
     )
   const bootstrap = options[`${other}BootstrapServer`]
   if (bootstrap !== undefined) configs.set('bootstrap.servers', bootstrap)
@@ -72,7 +72,7 @@ function addCredentials(
   if (key === undefined || secret === undefined) return
   const isLocal = end === 'local' || (mode === 'SOURCE' && end === 'source')
   if (!isLocal && end !== other)
-    throw new UsageError(`--${end}-api-key does not fit link.mode ${mode}: use --${other}-api-key`)
+    throw new UsageError(`--${end}-api-key is not valid with link.mode ${mode}: use --${other}-api-key`)
   const prefix = isLocal ? 'local.' : ''
   const defaults = { [`${prefix}security.protocol`]: 'SASL_SSL', [`${prefix}sasl.mechanism`]: 'PLAIN' }
   for (const [name, value] of Object.entries(defaults)) if (!configs.has(name)) configs.set(name, value)

@@ -10,7 +10,7 @@ export const updateTopic: CommandAction<UpdateOptions & { link?: string }> = asy
   const request = context.admin.alterTopicConfigs(name, changes, { validateOnly: options.dryRun })
   await locating(origins, request)
   printReport(context, {
-    lines: [`${isDry ? '[DRY RUN] ' : ''}Updated topic "${name}".`],
+    lines: [`${isDry ? '[DRY RUN] Would update' : 'Updated'} topic "${name}".`],
     data: { topic_name: name, dry_run: isDry },
   })
 }

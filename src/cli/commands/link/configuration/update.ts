@@ -11,7 +11,7 @@ export const updateLinkConfiguration: CommandAction<UpdateOptions> = async (cont
   const cleared = report?.cleared_configs ?? []
   printReport(context, {
     lines: [
-      `${isDry ? '[DRY RUN] ' : ''}Updated cluster link "${link}".`,
+      `${isDry ? '[DRY RUN] Would update' : 'Updated'} cluster link "${link}".`,
       ...cleared.map(name => `Cleared "${name}", because its feature was disabled.`),
     ],
     data: { link_name: link, dry_run: isDry, cleared_configs: cleared },
