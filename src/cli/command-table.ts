@@ -47,11 +47,15 @@ export const GLOBAL_OPTIONS: readonly OptionRow[] = [
   },
   {
     flags: '--client-cert-path <file>',
-    text: 'PEM of a client certificate (default: $LOCKSTEP_CLIENT_CERT)',
+    text: 'PEM file with the client certificate (default: $LOCKSTEP_CLIENT_CERT)',
     completes: 'files',
   },
-  { flags: '--client-key-path <file>', text: 'PEM of its key (default: $LOCKSTEP_CLIENT_KEY)', completes: 'files' },
-  { flags: '--no-authentication', text: 'send no user and password ($LOCKSTEP_USER, $LOCKSTEP_PASSWORD)' },
+  {
+    flags: '--client-key-path <file>',
+    text: 'PEM file with the client key (default: $LOCKSTEP_CLIENT_KEY)',
+    completes: 'files',
+  },
+  { flags: '--no-authentication', text: 'do not send $LOCKSTEP_USER and $LOCKSTEP_PASSWORD' },
   {
     flags: '-o, --output <format>',
     text: 'human, json or yaml (default: human)',

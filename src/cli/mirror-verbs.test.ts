@@ -104,10 +104,10 @@ test('mirror describe tells of both sides that change roles, or have', async () 
     engine.mirrors = [fakeMirror('orders', { reversal: { role: 'SOURCE', peerStatus: 'ACTIVE', ...reversal } })]
     return (await lockstep(engine, ['mirror', 'describe', 'orders', '--link', 'west'])).out
   }
-  match(await told({ peerStatus: null, peerReason: 'closing' }), /^Other side: an ordinary topic \(closing\)$/m)
+  match(await told({ peerStatus: null, peerReason: 'closing' }), /^Remote cluster: an ordinary topic \(closing\)$/m)
   match(
     await told({ readOnlyMs: 812, abortedTransactions: 1 }),
-    /^Other side: ACTIVE\. Writes were blocked for 812 ms; 1 transaction aborted\.$/m,
+    /^Remote cluster: ACTIVE\. Writes were blocked for 812 ms; 1 transaction aborted\.$/m,
   )
 })
 

@@ -104,7 +104,7 @@ test('mirror list and describe show lags per topic and per partition', async () 
   strictEqual(list[0].max_per_partition_mirror_lag, 5)
   const human = await lockstep(engine, ['mirror', 'describe', 'orders', '--link', 'west'])
   match(human.out, /west +orders +orders +ACTIVE +NO_ERROR +1700000000000 +0 +5 +100\n/)
-  match(human.out, /Reason: because\n\nAllowed now: pause, promote, failover, delete\n/)
+  match(human.out, /Reason: because\n\nAllowed actions: pause, promote, failover, delete\n/)
 })
 
 test('mirror create names the topic and passes overrides', async () => {

@@ -129,7 +129,7 @@ test('waiting for a reverse shows both sides, ends when both are there, and says
   const args = ['mirror', 'reverse-and-start', 'orders', '--link', 'west', '--force', '--wait']
   const { code, err } = await lockstepAt(url, args)
   deepStrictEqual([code, looks], [0, []])
-  match(err, /^orders: PENDING_SYNCHRONIZE; other side: PENDING_MIRROR \(closed at 5\)\n/)
+  match(err, /^orders: PENDING_SYNCHRONIZE; remote cluster: PENDING_MIRROR \(closed at 5\)\n/)
   match(err, /\nWrites were blocked for 812 ms; 1 transaction aborted\.\n$/)
 })
 

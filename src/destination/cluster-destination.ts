@@ -110,7 +110,7 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   async alterTopicConfigs(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void> {
     const { controller } = this.#o
     const topic = controller.image.topics.get(topicId)
-    if (!topic) throw new Error(`topic ${topicId} does not exist here`)
+    if (!topic) throw new Error(`topic ${topicId} does not exist on this cluster`)
     await this.#alterConfigs(topic.name, changes)
   }
 
@@ -132,14 +132,14 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   async createPartitions(topicId: Uuid, count: number): Promise<void> {
     const { controller } = this.#o
     const topic = controller.image.topics.get(topicId)
-    if (!topic) throw new Error(`topic ${topicId} does not exist here`)
+    if (!topic) throw new Error(`topic ${topicId} does not exist on this cluster`)
     if (topic.partitions.length >= count) return
     const assignments = this.placePartitions(topic, count)
     const growth = { name: topic.name, newCount: count, assignments }
     const [grown] = await controller.createPartitions([growth], { validateOnly: false })
     const { errorCode, errorMessage } = grown ?? { errorCode: -1, errorMessage: 'the controller returned no result' }
     if (errorCode !== ErrorCode.NONE)
-      throw new Error(`topic ${topic.name} could not be given ${count} partitions: ${errorMessage ?? errorCode}`)
+      throw new Error(`could not expand topic ${topic.name} to ${count} partitions: ${errorMessage ?? errorCode}`)
   }
 
   onTopicsChanged(listener: () => void): () => void {

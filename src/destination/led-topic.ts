@@ -56,7 +56,7 @@ export class LedTopic {
   #leading(): Partition {
     this.#partition = this.#served(this.#partition)
     if (this.#partition.leaderEpoch !== this.leaderEpoch)
-      throw new NotLinkCoordinator(`leader epoch ${this.leaderEpoch} of ${this.#partition.name} is over`)
+      throw new NotLinkCoordinator(`leader epoch ${this.leaderEpoch} of ${this.#partition.name} has ended`)
     return this.#partition
   }
 
@@ -84,7 +84,7 @@ export class LedTopic {
       await partition.writes.run(async () => {
         partition.assertAvailable()
         if (partition.leaderEpoch !== leaderEpoch)
-          throw new NotLinkCoordinator(`leader epoch ${leaderEpoch} of ${partition.name} is over`)
+          throw new NotLinkCoordinator(`leader epoch ${leaderEpoch} of ${partition.name} has ended`)
         await partition.log.appendMirror(batch, { leaderEpoch, expectedEndOffset: baseOffset })
         partition.appended(batch.length)
       })

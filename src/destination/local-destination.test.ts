@@ -65,7 +65,7 @@ test('a topic grows to a number of partitions, once', async () => {
   equal((await destination.openMirrorLog(topicId, 2)).state().logEndOffset, 0)
   await destination.createPartitions(topicId, 2)
   equal(destination.topicById(topicId)?.partitions, 3)
-  await rejects(destination.createPartitions(ZERO_UUID, 2), /does not exist here/)
+  await rejects(destination.createPartitions(ZERO_UUID, 2), /does not exist on this cluster/)
   await node.close()
 })
 

@@ -84,7 +84,7 @@ test('producer ids of the source that were handed out here before the barrier ar
   deepEqual(row.overlappingProducerIds, [4])
   equal(world.cluster.producerIdFloor, 9n)
   const { reason } = world.engine.describeMirror('west', 'orders')
-  equal(reason, 'stopped by failover; producer ids that may be in use at both clusters: 4')
+  equal(reason, 'stopped by failover; producers on both clusters may use the same id (4)')
   await world.engine.stop()
 })
 
@@ -99,7 +99,7 @@ test('a promote raises the barrier above every producer id of the source and lis
   await world.settle()
   const { status, reason } = world.engine.describeMirror('west', 'orders')
   equal(status, 'STOPPED')
-  equal(reason, 'stopped by promote; producer ids that may be in use at both clusters: 9, 4')
+  equal(reason, 'stopped by promote; producers on both clusters may use the same id (9, 4)')
   await world.engine.stop()
 })
 

@@ -141,7 +141,7 @@ test('partitions that somebody moved to other brokers are given up: the mirror f
   await world.settle()
   equal(topicOf(world).configs.get('max.message.bytes'), '1000000')
   equal(view(world).status, 'FAILED')
-  match(view(world).reason ?? '', /moved it to other brokers/)
+  match(view(world).reason ?? '', /reassigned away from the Lockstep nodes/)
   // A client of theirs has begun a transaction: the end of the mirror is none of its business.
   logs[0]?.append(batchAt(3, 1, { producerId: 500n, transactional: true }))
   const [row] = await verb(world, 'failover')

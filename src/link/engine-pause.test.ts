@@ -145,15 +145,18 @@ test('what became of the source is checked before a failed mirror is resumed', a
   await refused(({ world }) => {
     world.source.topics.delete('orders')
     world.source.addTopic('orders', 2)
-  }, /it was deleted and created anew.*Delete the topic and create the mirror again/)
-  await refused(({ world }) => world.source.topics.get('orders')?.partitions.pop(), /has 1 partitions, the mirror 2/)
-  await refused(({ first }) => first.truncateTo(0), /partition 0: the source does not know epoch 0/)
+  }, /it was deleted and recreated.*Delete the topic and create the mirror again/)
+  await refused(
+    ({ world }) => world.source.topics.get('orders')?.partitions.pop(),
+    /has 1 partitions, but the mirror has 2/,
+  )
+  await refused(({ first }) => first.truncateTo(0), /partition 0: the source has no leader epoch 0/)
   await refused(({ first }) => {
     first.batches = [batchAt(0, 10, { producerId: 3n })]
-  }, /the batch at offset 0, the mirror's last, is another one/)
+  }, /the mirror's last batch, at offset 0, differs from the source/)
   await refused(({ world }) => {
     world.source.failure = { failure: 'tcp', message: 'connection refused' }
-  }, /could not be asked .*connection refused/)
+  }, /request to the remote cluster .* failed .*connection refused/)
 })
 
 test('after the policy was changed a truncated mirror is resumed and cut', async () => {

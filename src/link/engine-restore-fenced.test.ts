@@ -71,7 +71,7 @@ test('a restore that is given up takes the fence off before the topic is writabl
       const { east } = world
       east.process.failNext('enclose', new Error('a copy is being made'))
       const [row] = await ask(east, 'truncate-and-restore')
-      match(row?.errorMessage ?? '', /was accepted and is not finished/)
+      match(row?.errorMessage ?? '', /was accepted but has not finished/)
       east.process.planCrash({ at, side })
       const answer = ask(east, 'failover').catch(() => {})
       await world.pass(1000)

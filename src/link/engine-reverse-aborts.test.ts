@@ -13,10 +13,7 @@ test('a reverse that is withdrawn at the source leaves it writable, and the mirr
   await world.pass(4000)
   deepEqual(states(world), ['PENDING_SYNCHRONIZE', 'PENDING_MIRROR'])
   const row = await answered(world, ask(world.east, 'failover'))
-  deepEqual(
-    [row?.errorMessage, row?.warnings],
-    [null, ['This copy is writable again, and the mirror does not take over.']],
-  )
+  deepEqual([row?.errorMessage, row?.warnings], [null, ['This topic is writable again, and the reverse is cancelled.']])
   await world.pass(2000)
   deepEqual(states(world), ['ACTIVE', undefined])
   deepEqual(writable(world), [false, true])
@@ -34,12 +31,12 @@ test('a failover of the mirror in the middle of a reverse leaves the source clos
   await world.pass(4000)
   deepEqual(states(world), ['PENDING_SYNCHRONIZE', 'PENDING_MIRROR'])
   const taken = await answered(world, ask(west, 'failover'))
-  match(taken?.warnings?.[0] ?? '', /^This copy ends writable; that of the other cluster stays read-only/)
+  match(taken?.warnings?.[0] ?? '', /^This topic becomes writable\. The remote topic stays read-only/)
   await world.pass(4000)
   deepEqual(states(world), ['STOPPED', 'PENDING_MIRROR'])
   deepEqual(writable(world), [true, false])
   const refused = await answered(world, ask(east, 'failover'))
-  match(refused?.errorMessage ?? '', /the other cluster has taken over/)
+  match(refused?.errorMessage ?? '', /the remote cluster has taken over/)
   const [row] = await ask(east, 'truncate-and-restore')
   deepEqual([row?.errorMessage, row?.messagesTruncated], [null, 4])
   await world.pass(4000)
@@ -68,7 +65,7 @@ test('a failover without the other side says that both may be writable, keeps wh
   await world.pass(4000)
   west.asSource.failure = cut
   const row = await answered(world, ask(east, 'failover'))
-  match(row?.warnings?.[0] ?? '', /That of the other cluster may be writable, too/)
+  match(row?.warnings?.[0] ?? '', /The remote topic may also be writable/)
   equal(east.status('orders'), 'STOPPED')
   deepEqual(
     east.engine.describeMirror('twin', 'orders').stopPoints.map(({ stopOffset }) => stopOffset),
@@ -97,7 +94,7 @@ test('a mirror that is failed over without its source is a fork, which a restore
   await world.pass(4000)
   east.asSource.failure = cut
   const row = await answered(world, ask(west, 'failover'))
-  match(row?.warnings?.[0] ?? '', /may be writable, too/)
+  match(row?.warnings?.[0] ?? '', /may also be writable/)
   ok(west.engine.describeHistory('twin', 'orders').some(({ event }) => event === 'fork'))
   equal(west.engine.incidentCounts().get('fork'), 1)
   east.asSource.failure = undefined
@@ -174,7 +171,7 @@ test('a link that is deleted at the mirror, and created again, leaves the source
     west.write('orders', batchAt(west.end('orders') ?? 0, 2))
     const options = { validateOnly: isAsked }
     const [told] = await ask(east, 'failover', options)
-    match(told?.warnings?.[0] ?? '', /may be writable, too \(its former mirror is a writable topic/)
+    match(told?.warnings?.[0] ?? '', /may also be writable \(its former mirror is a writable topic/)
     if (!isAsked) {
       deepEqual(writable(world), [true, true])
       equal(east.engine.incidentCounts().get('fork'), 1)
@@ -206,11 +203,11 @@ test('a failover of a mirror that failed in the middle of a reverse says which c
     damage(world)
     await world.pass(4000)
     deepEqual(states(world), ['FAILED', 'PENDING_MIRROR'])
-    match(east.engine.describeMirror('twin', 'orders').reason ?? '', /^the mirror has failed, .* resume it/)
+    match(east.engine.describeMirror('twin', 'orders').reason ?? '', /^the mirror has failed .* resume it/)
     if (isKept) await answered(world, ask(east, 'failover'))
     for (const validateOnly of [true, false]) {
       const [row] = await ask(west, 'failover', { validateOnly })
-      match(row?.warnings?.[0] ?? '', isKept ? /may be writable, too \(it was failed over\)/ : /stays read-only/)
+      match(row?.warnings?.[0] ?? '', isKept ? /may also be writable \(it was failed over\)/ : /stays read-only/)
     }
     deepEqual(writable(world), [true, isKept])
     await world.stop()
@@ -246,7 +243,7 @@ test('a source whose half of the link is paused is waited for with that reason, 
   match(west.engine.describeMirror('twin', 'orders').reason ?? '', /is blocked: it is paused there$/)
   for (const validateOnly of [true, false]) {
     const row = await answered(world, ask(west, 'failover', { validateOnly }))
-    match(row?.warnings?.[0] ?? '', /may be writable, too \(it is paused there\)/)
+    match(row?.warnings?.[0] ?? '', /may also be writable \(it is paused there\)/)
   }
   deepEqual(writable(world), [true, true])
   await world.stop()

@@ -85,7 +85,7 @@ test('it is given back while it is copied, and when it is closed', async () => {
     const row = await answered(world, ask(east, 'failover'))
     deepEqual(
       [row?.errorMessage, row?.warnings],
-      [null, ['This copy is writable again, and the mirror does not take over.']],
+      [null, ['This topic is writable again, and the reverse is cancelled.']],
     )
     await world.pass(2000)
     deepEqual(states(world), ['ACTIVE', undefined])
@@ -121,7 +121,7 @@ test('without the other side it is given back as a fork, while it is copied and 
     await world.pass(4000)
     west.asSource.failure = cut
     const row = await answered(world, ask(east, 'failover'))
-    match(row?.warnings?.[0] ?? '', /That of the other cluster may be writable, too/)
+    match(row?.warnings?.[0] ?? '', /The remote topic may also be writable/)
     equal(east.status('orders'), 'STOPPED')
     assertGivenBack(world)
     east.write('orders', batchAt(4, 2))
@@ -250,7 +250,7 @@ test('markers that a broker let in after the source was closed go to the mirror,
     await ask(west, reversed)
     for (let round = 0; round < 100; round++) {
       const { reason } = east.engine.listMirrors({ link: 'twin', status: undefined })[0] ?? {}
-      const isClosed = reason?.startsWith('closed at') ?? false
+      const isClosed = reason?.startsWith('read-only at') ?? false
       const isTime = when.startsWith('before') ? isClosed : west.status('orders') === 'STOPPED'
       if (isTime) break
       await world.pass(50, 50)

@@ -120,14 +120,14 @@ test('a reverse is refused where it could not be finished', async () => {
   await set(west, 'cluster.link.paused', 'false')
   await set(east, 'cluster.link.paused', 'true')
   await world.pass(500)
-  match(await refusal(), /is paused at the other cluster/)
+  match(await refusal(), /is paused on the remote cluster/)
   await set(east, 'cluster.link.paused', 'false')
   await world.pass(500)
   east.cluster.defaultConfigs.set('unclean.leader.election.enable', 'true')
-  match(await refusal(), /unclean.leader.election.enable is on at the other cluster/)
+  match(await refusal(), /unclean\.leader\.election\.enable is true on the remote cluster/)
   east.cluster.defaultConfigs.set('unclean.leader.election.enable', 'false')
   east.asSource.failure = cut
-  match(await refusal(), /cannot be read|could not be asked/)
+  match(await refusal(), /cannot be read|request to the remote cluster .* failed/)
   east.asSource.failure = undefined
   await world.pass(500)
   equal(await refusal(), '')
@@ -156,13 +156,19 @@ test('a reverse says on both sides that the source cannot read of it, and goes o
   await world.pass(20_000, 1000)
   for (const validateOnly of [true, false]) {
     const [row] = await ask(west, 'reverse-and-start-mirror', { validateOnly })
-    match(row?.warnings?.join() ?? '', /^The reverse cannot start while .* may not read __lockstep_status/)
+    match(row?.warnings?.join() ?? '', /^The reverse cannot start while .* is not authorized to read __lockstep_status/)
   }
   await world.pass(20_000)
   deepEqual(states(world), ['PENDING_SYNCHRONIZE', undefined])
   deepEqual(writable(world), [false, true])
-  match(reason(), /read-only, but the remote link is blocked: the link may not read __lockstep_status: no DES/)
-  match(reversal(west)?.join() ?? '', /^orders: at the other cluster: the link may not read __lockstep_status/)
+  match(
+    reason(),
+    /read-only, but the remote link is blocked: the link is not authorized to read __lockstep_status: no DES/,
+  )
+  match(
+    reversal(west)?.join() ?? '',
+    /^orders: on the remote cluster: the link is not authorized to read __lockstep_status/,
+  )
   west.asSource.failure = undefined
   await world.pass(40_000)
   deepEqual(states(world), ['STOPPED', 'ACTIVE'])

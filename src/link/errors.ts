@@ -67,7 +67,7 @@ export const linkErrors = {
     ...invalid,
     message: (d: { link: string; problem: string }) =>
       `Cluster link '${d.link}' cannot be bidirectional: ${d.problem}.`,
-    hint: () => 'Correct the other side, or create the link without validation (validate_link=false).',
+    hint: () => 'Correct the link on the remote cluster, or create the link without validation (validate_link=false).',
   },
   LINK_CONFIG_UNKNOWN: {
     ...invalid,
@@ -133,7 +133,7 @@ export const linkErrors = {
     ...unavailable,
     kafka: 'BROKER_NOT_AVAILABLE',
     message: (d: { link: string; error: string; reason: string }) =>
-      `The remote cluster of link '${d.link}' could not be asked (${d.error}): ${d.reason}.`,
+      `A request to the remote cluster of link '${d.link}' failed (${d.error}): ${d.reason}.`,
   },
   SOURCE_TOPIC_NOT_FOUND: {
     ...missing,
@@ -225,7 +225,7 @@ export const linkErrors = {
     ...unavailable,
     kafka: 'CONCURRENT_TRANSACTIONS',
     message: (d: { topic: string; verb: string; step: string; reason: string }) =>
-      `The ${d.verb} of mirror topic '${d.topic}' was accepted and is not finished (${d.step}): ${d.reason}.`,
+      `The ${d.verb} of mirror topic '${d.topic}' was accepted but has not finished (${d.step}): ${d.reason}.`,
     hint: () => 'The node retries until it succeeds. Describe the mirror to see its progress.',
   },
   GROUP_NOT_ADOPTABLE: {

@@ -241,7 +241,7 @@ test('an answer above the limit closes the connection', async t => {
 
 test('garbage and answers nobody asked for are protocol failures', async t => {
   for (const [bytes, message] of [
-    [Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'), /speaks HTTP/],
+    [Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'), /uses HTTP/],
     [Buffer.from([0x15, 3, 3, 0, 2, 2, 70]), /it expects TLS/],
     [frameOf(Buffer.from([0, 0, 9, 9])), /unexpected correlation id 2313/],
     [frameOf(Buffer.from([0])), /a response of only 1 bytes/],

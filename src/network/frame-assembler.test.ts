@@ -92,7 +92,7 @@ test('a size beyond the limit or below zero is refused before memory is taken fo
 test('other protocols are named', () => {
   const push = (bytes: Buffer) => () =>
     new FrameAssembler({ frameBytesMax: 1000, mayAlias: true, allocateAtOnceBytesMax: 1000 }).push(bytes, 0)
-  assert.throws(push(Buffer.from('GET / HTTP/1.1\r\n')), /speaks HTTP/)
+  assert.throws(push(Buffer.from('GET / HTTP/1.1\r\n')), /uses HTTP/)
   assert.throws(push(Buffer.from([0x16, 3, 1, 2, 0])), /TLS handshake/)
   assert.throws(push(Buffer.from([0x15, 3, 3, 0, 2])), /expects TLS/)
 })

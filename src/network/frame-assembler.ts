@@ -136,8 +136,8 @@ export class FrameAssembler {
 function describeBadSize(prefix: Buffer, limit: number): string {
   const size = prefix.readInt32BE(0)
   const text = prefix.toString('latin1')
-  if (/^(GET|POST|PUT|HEAD|HTTP|DELE|OPTI|PATC)/.test(text)) return `the other side speaks HTTP, not the Kafka protocol`
-  if (prefix[0] === 0x16 && prefix[1] === 3) return 'the other side starts a TLS handshake on a connection without TLS'
-  if (prefix[0] === 0x15 && prefix[1] === 3) return 'the other side answers with a TLS alert: it expects TLS'
+  if (/^(GET|POST|PUT|HEAD|HTTP|DELE|OPTI|PATC)/.test(text)) return 'the peer uses HTTP, not the Kafka protocol'
+  if (prefix[0] === 0x16 && prefix[1] === 3) return 'the peer started a TLS handshake on a plaintext connection'
+  if (prefix[0] === 0x15 && prefix[1] === 3) return 'the peer sent a TLS alert: it expects TLS'
   return size < 0 ? `a frame of negative size ${size}` : `a frame of ${size} bytes, above the limit of ${limit}`
 }

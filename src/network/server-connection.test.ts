@@ -152,7 +152,7 @@ test('the client software of ApiVersions is remembered for the connection', asyn
 for (const [what, bytes, line] of [
   ['a frame above the limit', Buffer.from([0x7f, 0, 0, 0]), /a frame of 2130706432 bytes, above the limit of 1048576/],
   ['a negative size', Buffer.from([0x80, 0, 0, 0]), /negative size/],
-  ['HTTP', Buffer.from('GET / HTTP/1.1\r\n\r\n'), /speaks HTTP/],
+  ['HTTP', Buffer.from('GET / HTTP/1.1\r\n\r\n'), /uses HTTP/],
   ['a frame without a header', frameOf(Buffer.from([0, 3, 0])), /3 bytes has no header/],
   ['an api key that does not exist', request(1, { key: 999 }), /API key 999 is not supported/],
   ['an api that this listener does not serve', request(1, { key: 4 }), /is not supported/],

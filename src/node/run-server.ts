@@ -95,7 +95,7 @@ async function checkJoined(settings: NodeSettings, joined: JoinedSettings): Prom
 
 function tellChecked(warnings: readonly string[]): number {
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`)
-  process.stdout.write('The configuration can be used.\n')
+  process.stdout.write('The configuration is valid.\n')
   return 0
 }
 

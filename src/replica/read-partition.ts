@@ -140,7 +140,7 @@ function divergence(partition: Replica, target: FetchTarget): FetchedPartition['
   if (epoch === -1 || endOffset === -1)
     throw new PartitionUnavailable(
       ErrorCode.OFFSET_OUT_OF_RANGE,
-      `${partition.name} does not know epoch ${target.lastFetchedEpoch}`,
+      `${partition.name} has no leader epoch ${target.lastFetchedEpoch}`,
     )
   if (target.fetchOffset < partition.log.logStartOffset)
     throw new PartitionUnavailable(ErrorCode.OFFSET_OUT_OF_RANGE, `${partition.name} starts above the fetch offset`)

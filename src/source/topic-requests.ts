@@ -79,7 +79,7 @@ export class SourceTopics {
     return [...new Set(names)].flatMap(name => {
       const found = topics.get(name)
       if (found?.kind === 'unauthorized')
-        throw new SourceError('authorization', `the link may not describe topic ${name} of the source`)
+        throw new SourceError('authorization', `the link is not authorized to describe source topic ${name}`)
       if (found?.kind === 'unavailable') throw sourceErrorForCode(found.errorCode, `describing topic ${name}`)
       return found?.kind === 'present' ? [found.topic] : []
     })

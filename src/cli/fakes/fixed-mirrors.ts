@@ -90,7 +90,7 @@ const findings: Readonly<Record<string, object>> = {
   failover: {
     group_offsets: [
       { group_id: 'billing', state: 'STALE', age_ms: 200_000, reason: 'the link is UNAVAILABLE' },
-      { group_id: 'shipping', state: 'IN_USE', age_ms: null, reason: 'the group has members here' },
+      { group_id: 'shipping', state: 'IN_USE', age_ms: null, reason: 'the group has active members on this cluster' },
     ],
   },
 }

@@ -186,7 +186,7 @@ export class JoinedController implements Controller {
 
   /** Only the controller begins epochs, and only when leaders change: promoting is a reassignment here. */
   bumpLeaderEpoch(): Promise<number> {
-    return Promise.reject(joinedError('NOT_WHEN_JOINED', { what: 'a new leader epoch under the same leader' }))
+    return Promise.reject(joinedError('NOT_WHEN_JOINED', { what: 'bumping the leader epoch without a leader change' }))
   }
 
   async allocateProducerIds(): Promise<ProducerIdBlock> {
@@ -210,7 +210,7 @@ export class JoinedController implements Controller {
       // The controller gives blocks out in order, so the next one begins at or above this one's end.
       if (firstId + BigInt(length) > producerId) return
     }
-    throw joinedError('NOT_WHEN_JOINED', { what: `getting past producer id ${producerId}, which is too far away,` })
+    throw joinedError('NOT_WHEN_JOINED', { what: `skipping as far as producer id ${producerId}` })
   }
 
   async close(): Promise<void> {

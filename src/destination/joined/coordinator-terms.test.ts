@@ -11,15 +11,15 @@ test('the leader of the state topic in its newest leader epoch is believed, also
   strictEqual(terms.refusal({ nodeId: 1001, term: 4 }), undefined)
   match(terms.refusal({ nodeId: 1002, term: 4 }) ?? '', /belongs to node 1001,/)
   strictEqual(terms.refusal({ nodeId: 1002, term: 5 }), undefined)
-  match(terms.refusal({ nodeId: 1001, term: 4 }) ?? '', /is over/)
+  match(terms.refusal({ nodeId: 1001, term: 4 }) ?? '', /has ended/)
   state = { leader: 1001, leaderEpoch: 7 }
-  match(terms.refusal({ nodeId: 1002, term: 5 }) ?? '', /term 5 of node 1002 is over, this node knows of term 7/)
+  match(terms.refusal({ nodeId: 1002, term: 5 }) ?? '', /term 5 of node 1002 has ended; the current term is 7/)
   strictEqual(terms.refusal({ nodeId: 1001, term: 7 }), undefined)
 })
 
 test('a claim that was refused ends nobody', () => {
   const terms = new CoordinatorTerms(() => ({ leader: 1001, leaderEpoch: 4 }))
   match(terms.refusal({ nodeId: 1002, term: 4 }) ?? '', /1001/)
-  match(terms.refusal({ nodeId: 1002, term: 3 }) ?? '', /over/)
+  match(terms.refusal({ nodeId: 1002, term: 3 }) ?? '', /has ended/)
   strictEqual(terms.refusal({ nodeId: 1001, term: 4 }), undefined)
 })

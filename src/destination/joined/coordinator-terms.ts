@@ -22,7 +22,7 @@ export class CoordinatorTerms {
     const { leader = -1, leaderEpoch = -1 } = this.#state() ?? {}
     const known = leaderEpoch > this.#newest.term ? { nodeId: leader, term: leaderEpoch } : this.#newest
     const { nodeId, term } = claimed
-    if (term < known.term) return `term ${term} of node ${nodeId} is over, this node knows of term ${known.term}`
+    if (term < known.term) return `term ${term} of node ${nodeId} has ended; the current term is ${known.term}`
     if (term === known.term && nodeId !== known.nodeId)
       return `term ${term} belongs to node ${known.nodeId}, not node ${nodeId}`
     this.#newest = claimed

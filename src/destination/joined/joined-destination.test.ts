@@ -93,7 +93,7 @@ test('where there is no place for a mirror the reason is told, and nothing is cr
   const { destination, created, guarded } = scene({ nodes: [] })
   const answer = await destination.createTopic(request, { validateOnly: false })
   ok(!answer.ok)
-  match(answer.message, /No Lockstep node/)
+  match(answer.message, /No running Lockstep node/)
   deepStrictEqual([created, guarded], [[], ['t', 'not t']])
 })
 

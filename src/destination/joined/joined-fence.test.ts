@@ -111,7 +111,7 @@ test('whatever somebody changes of a fence is seen and restored', async () => {
   cluster.acls = []
   fence.onImage(cluster.image, wholeImageDelta(cluster.image))
   deepEqual(touched, [orders])
-  deepEqual(await fence.restore(orders), ['max.message.bytes', 'the ACL that denies WRITE'])
+  deepEqual(await fence.restore(orders), ['max.message.bytes', 'the DENY WRITE ACL'])
   equal(cluster.configs.get('orders')?.['max.message.bytes'], '78')
 })
 
@@ -169,11 +169,11 @@ test('with a broker down a promote waits where the topic asks for two, and a fai
       'the ISR has 1 of the 2 Kafka brokers that min.insync.replicas requires. Restart broker 2 or lower min.insync.replicas',
     ),
   )
-  deepEqual(warnings, ['broker 2 is not in sync with 2 of its partitions and gets them when it is back'])
+  deepEqual(warnings, ['broker 2 is out of sync for 2 of its partitions and will catch up when it returns'])
   await rejects(fence.release(request(fence)), /partition 0: the ISR has 1 of the 2/)
   cluster.commands.length = 0
   const predicted = (await fence.outlook(orders, 'failover')).warnings
-  match(predicted.join(), /NOT_ENOUGH_REPLICAS.*Restart broker 2.*min.insync.replicas=1,broker 2 is not in sync/)
+  match(predicted.join(), /NOT_ENOUGH_REPLICAS.*Restart broker 2.*min.insync.replicas=1,broker 2 is out of sync/)
   deepEqual(await fence.release(request(fence, { verb: 'failover' })), predicted)
   const moves = cluster.commands.filter(command => command.startsWith('orders-'))
   deepEqual(moves, ['orders-0 to 1', 'orders-1 to 1', 'orders-0 to 1,2', 'orders-1 to 2,1'])

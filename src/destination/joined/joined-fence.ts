@@ -184,7 +184,7 @@ export class JoinedFence implements WriteFence, ImageSubscriber {
 }
 
 const textOf = (acl: AclEntry): string =>
-  acl.permissionType === denyWrite('').permissionType ? 'the ACL that denies WRITE' : 'the ACL that allows the rest'
+  acl.permissionType === denyWrite('').permissionType ? 'the DENY WRITE ACL' : 'the ALLOW ALL ACL'
 
 /** Some replica is at a Lockstep node. */
 const isNearUs = (image: MetadataImage, topic: TopicImage): boolean =>

@@ -134,7 +134,7 @@ test('while a Kafka broker leads it, or nobody, there is no coordinator, and the
   await open()
   strictEqual(topic.leadership.vacancy, undefined)
   await lead(3, 2)
-  match(topic.leadership.vacancy ?? '', /led by broker 3, which is no Lockstep node \(2 of those are alive\)/)
+  match(topic.leadership.vacancy ?? '', /led by broker 3, which is not a Lockstep node \(running Lockstep nodes: 2\)/)
   await rejects(topic.propose([record('a')]), /broker 3/)
   await lead(-1, 3)
   match(topic.leadership.vacancy ?? '', /no leader now/)

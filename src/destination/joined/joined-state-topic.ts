@@ -177,7 +177,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
     if (state.leader < 0) return `${state.name} has no leader now`
     if (lockstepNode(controller.image, state.leader)) return undefined
     const nodes = lockstepNodes(controller.image).filter(({ isActive }) => isActive).length
-    return `${state.name} is led by broker ${state.leader}, which is no Lockstep node (${nodes} of those are alive)`
+    return `${state.name} is led by broker ${state.leader}, which is not a Lockstep node (running Lockstep nodes: ${nodes})`
   }
 
   /** Reads where the present leader is: here, or over the network. */

@@ -55,7 +55,7 @@ test('a proposal is done when all its records were replayed, whoever wrote them'
 
 test('it is sent again where nothing comes of it, and given up after a while with what was wrong', async () => {
   const { pending, sent, clock, state } = scene()
-  const given = rejects(pending.propose([record('a')], 0), /does not answer/)
+  const given = rejects(pending.propose([record('a')], 0), /is not responding/)
   for (let second = 0; second < 21; second++) await clock.advance(1000)
   await given
   strictEqual(sent.length, 7)

@@ -99,7 +99,7 @@ export class TopicRelease {
     const standings = this.#standings(this.#topic(topicId) ?? topic, plan)
     const pending = standings.filter(({ isOurs }) => isOurs)
     if (pending.length > 0)
-      throw new Error(`${pending.length} of ${topic.partitions.length} partitions wait for their new replicas`)
+      throw new Error(`${pending.length} of ${topic.partitions.length} partitions are waiting for their new replicas`)
     const mirrored = standings.filter(({ partition }) => (endOffsets[partition] ?? -1) >= 0)
     const unsettled = mirrored.filter(
       ({ partition, inSync }) => inSync.length < minIsr || request.withOpenTransactions?.has(partition),
@@ -306,6 +306,6 @@ function missingWarnings(standings: readonly PartitionStanding[]): string[] {
     for (const broker of standing.missing) missing.set(broker, (missing.get(broker) ?? 0) + 1)
   return [...missing].map(
     ([broker, count]) =>
-      `broker ${broker} is not in sync with ${count} of its partitions and gets them when it is back`,
+      `broker ${broker} is out of sync for ${count} of its partitions and will catch up when it returns`,
   )
 }

@@ -46,7 +46,7 @@ function checkTopics(checks: CheckList, { names, unreadable, configsError }: Sur
   if (closed.length > 0)
     checks.warn(
       'READ_TOPICS',
-      `The link may not read ${closed.length} of the topics that it sees: ${some(closed)}.`,
+      `The link is not authorized to read ${closed.length} topic(s): ${some(closed)}.`,
       "Grant the link's principal READ on the source topics.",
     )
   else if (own.length > 0) checks.passed('READ_TOPICS', 'The remote cluster reports no missing READ permissions.')
@@ -64,7 +64,7 @@ async function checkStatusTopic(checks: CheckList, topics: SurveyedTopics, { sou
     "Grant the link's principal DESCRIBE and READ on __lockstep_status, which is used to detect mirror loops."
   if (topics.names.includes(STATUS_TOPIC)) {
     if (topics.unreadable.includes(STATUS_TOPIC))
-      checks.warn('STATUS_TOPIC', `The link may not read ${STATUS_TOPIC} of the remote cluster.`, hint)
+      checks.warn('STATUS_TOPIC', `The link is not authorized to read ${STATUS_TOPIC} on the remote cluster.`, hint)
     else checks.passed('STATUS_TOPIC', `The link can read ${STATUS_TOPIC} on the remote cluster.`)
     return
   }

@@ -19,7 +19,7 @@ export function checkPeerLink(checks: CheckList, view: SourceStatusView, own: Ow
     checks.warn(
       'PEER_LINK',
       `The remote cluster has no link named '${own.name}' yet.`,
-      'Create the other side there, with the same name and this cluster as the remote one.',
+      'On the remote cluster, create a link with the same name that points to this cluster.',
     )
   else checks.failed('PEER_LINK', linkError('LINK_PEER_UNFIT', { link: own.name, problem: found.message }))
   return undefined

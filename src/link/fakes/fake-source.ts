@@ -226,7 +226,8 @@ export class FakeSource implements SourceClusterFactory {
   #describe(names: readonly string[]): SourceTopic[] {
     this.#ask()
     const denied = names.find(name => this.unreadable.has(name))
-    if (denied !== undefined) throw new SourceError('authorization', `the link may not describe topic ${denied}`)
+    if (denied !== undefined)
+      throw new SourceError('authorization', `the link is not authorized to describe topic ${denied}`)
     return names.flatMap(name => {
       const topic = this.topics.get(name)
       if (!topic) return []

@@ -97,7 +97,7 @@ export class FenceKeeper {
       if (takenBack.length > 0)
         await this.report(topicId, { kind: 'config_changed', reason: `restored: ${takenBack.join(', ')}` })
     } catch (error) {
-      logger.warn('what others changed of a mirror could not be restored', {
+      logger.warn('could not revert an external change to a mirror', {
         topic: record.mirrorTopic,
         error: messageOf(error),
       })
@@ -116,7 +116,7 @@ export class FenceKeeper {
     if (fresh.length === 0) return taken.length
     incidents.count('taken_away')
     const reason =
-      'somebody else moved it to other brokers and away from where mirrors are led; fail it over to end the mirror, or run truncate-and-restore to mirror it again'
+      'the topic was reassigned away from the Lockstep nodes; fail it over to end the mirror, or run truncate-and-restore to mirror it again'
     await changes.fail(
       record,
       fresh.map(partition => ({ partition, error: 'ILLEGAL_STATE', reason })),
@@ -132,7 +132,7 @@ export class FenceKeeper {
     const note = () => changes.note(record, now => withHistory(now, { event: kind, reason, timeMs: clock.nowMs() }))
     if (first === 'note') await note()
     incidents.count(kind)
-    logger.warn('somebody else touched a mirror', { topic: record.mirrorTopic, reason })
+    logger.warn('detected an external change to a mirror', { topic: record.mirrorTopic, reason })
     if (first === 'count') await note()
   }
 }

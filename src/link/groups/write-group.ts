@@ -108,7 +108,7 @@ function held(wanted: WantedOffset): Outcome {
 function outcomeOf(offset: WantedOffset, result: GroupCommit): Outcome {
   switch (result.kind) {
     case 'in-use':
-      return { state: 'IN_USE', reason: 'CONSUMER_GROUP_IN_USE_ERROR: the group has members here' }
+      return { state: 'IN_USE', reason: 'CONSUMER_GROUP_IN_USE_ERROR: the group has active members on this cluster' }
     case 'other-type':
       return { state: 'OTHER_TYPE', reason: result.message }
     case 'failed':

@@ -19,7 +19,7 @@ export function divergenceOf(
   if (epoch < 0 || endOffset < 0)
     return {
       common: undefined,
-      reason: `the source does not know epoch ${requestedEpoch}, with which the last batch came`,
+      reason: `the source has no leader epoch ${requestedEpoch}, the epoch of the mirror's last batch`,
     }
   const ours = epoch === requestedEpoch ? logEndOffset : (endOfEpoch(ranges, epoch, logEndOffset) ?? logStartOffset)
   const common = Math.min(ours, endOffset)

@@ -346,6 +346,6 @@ export class MirrorPartition implements FetchSink {
 
 function troubleText(trouble: TopicTrouble): string {
   return trouble.kind === 'topic-id-changed'
-    ? `the source topic has id ${trouble.found}, the mirror belongs to ${trouble.expected}: it was deleted and created anew`
+    ? `the source topic has id ${trouble.found} instead of ${trouble.expected}: it was deleted and recreated`
     : trouble.message
 }

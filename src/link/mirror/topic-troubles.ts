@@ -68,7 +68,7 @@ export class TopicTroubles {
     if (!(await this.#isConfirmed(trouble.kind))) return undefined
     const text =
       trouble.kind === 'topic-id-changed'
-        ? `the source topic has id ${trouble.found} instead of ${trouble.expected}: it was deleted and created anew`
+        ? `the source topic has id ${trouble.found} instead of ${trouble.expected}: it was deleted and recreated`
         : trouble.message
     return { error: errors[trouble.kind], reason: `${text} (for ${Math.round(lastedMs / 1000)} s)` }
   }

@@ -70,7 +70,7 @@ export class PeerService implements PeerEngine {
   /** Why the topic is no mirror that stops now, as far as is known here; undefined = it is, and its log is still a mirror's. */
   endingProblem(topicId: Uuid): string | undefined {
     const stopping = [...this.#o.context.desired.mirrorsOfTopic(topicId)].flatMap(record => record.stopping ?? [])
-    if (stopping.length === 0) return 'this node has not heard yet that the mirror stops'
+    if (stopping.length === 0) return 'this node has not yet applied the request to stop the mirror'
     return stopping.some(({ handOver }) => handOver === undefined) ? undefined : 'the mirror has been handed over'
   }
 

@@ -72,13 +72,13 @@ test('epochs of a partition are written for who leads it', async () => {
   equal(await ask(epochs(1)), 'written')
   deepEqual(desired.ledEpochs(active.topicId, 1, active.sourceClusterId), [7])
   match(await ask(epochs(0)), /does not lead partition 0/)
-  match(await ask(epochs(1), { isCurrent: false }), /before another record/)
+  match(await ask(epochs(1), { isCurrent: false }), /outdated link state/)
 })
 
 // Who came to lead a partition after all leaders had said that they stopped would have appended behind the stop point.
 test('a mirror that stops, or has stopped, begins no new leader epoch', async () => {
-  match(await coordinator({ ...active, stopping }).ask(epochs(1)), /stops/)
-  match(await coordinator({ ...active, state: 'STOPPED' }).ask(epochs(1)), /is no mirror/)
+  match(await coordinator({ ...active, stopping }).ask(epochs(1)), /is stopping/)
+  match(await coordinator({ ...active, state: 'STOPPED' }).ask(epochs(1)), /is not a mirror/)
 })
 
 test('a leader may tell of failures, troubles and incidents, and of nothing else', async () => {
@@ -86,17 +86,20 @@ test('a leader may tell of failures, troubles and incidents, and of nothing else
   const failed: MirrorRecord = { ...active, state: 'FAILED', failedFrom: 'ACTIVE', failures }
   const { ask, desired } = coordinator()
   match(await ask(mirrorStateRecord(failed), { leads: 5 }), /leads no partition/)
-  match(await ask(mirrorStateRecord(failed), { isCurrent: false }), /before another record/)
-  match(await ask(mirrorStateRecord({ ...active, state: 'STOPPED' })), /does not go from ACTIVE to STOPPED/)
-  match(await ask(mirrorStateRecord({ ...active, stopping })), /nothing else/)
-  match(await ask(mirrorStateRecord({ ...active, startOffsets: [0] })), /nothing else/)
+  match(await ask(mirrorStateRecord(failed), { isCurrent: false }), /outdated link state/)
+  match(await ask(mirrorStateRecord({ ...active, state: 'STOPPED' })), /from ACTIVE to STOPPED is not allowed/)
+  match(await ask(mirrorStateRecord({ ...active, stopping })), /may only report events/)
+  match(await ask(mirrorStateRecord({ ...active, startOffsets: [0] })), /may only report events/)
   equal(await ask(mirrorStateRecord(failed)), 'written')
   equal(desired.mirror(active.linkId, active.mirrorTopic)?.state, 'FAILED')
 })
 
 test('nothing fails a mirror that stops, and nobody proposes links', async () => {
   const { ask } = coordinator({ ...active, stopping })
-  match(await ask(mirrorStateRecord({ ...active, stopping, state: 'FAILED', failedFrom: 'ACTIVE' })), /does not go/)
+  match(
+    await ask(mirrorStateRecord({ ...active, stopping, state: 'FAILED', failedFrom: 'ACTIVE' })),
+    /the transition .* is not allowed/,
+  )
   match(await ask(linkStateRecord(sampleLink({ name: 'east' }))), /may not write a record of kind link/)
   const another = { ...active, topicId: sampleLink().linkId }
   match(await ask(mirrorStateRecord(another)), /no such mirror/)

@@ -9,7 +9,7 @@ import type { OperationContext } from './operation-context.ts'
 export async function acceptProposal(context: OperationContext, proposal: StateProposal): Promise<void> {
   for (const record of proposal.records) {
     const refusal = await accept(context, proposal, record)
-    if (refusal !== undefined) context.logger.warn('a proposal is refused', { sender: proposal.sender, refusal })
+    if (refusal !== undefined) context.logger.warn('rejected a proposal', { sender: proposal.sender, refusal })
   }
 }
 
@@ -42,9 +42,9 @@ function epochsRefusal(
 ): string | undefined {
   if (!leads(topicId, partition)) return `it does not lead partition ${partition} of topic ${topicId}`
   const mirrors = [...desired.mirrorsOfTopic(topicId)].filter(({ state }) => state !== 'STOPPED')
-  if (mirrors.length === 0) return `topic ${topicId} is no mirror`
+  if (mirrors.length === 0) return `topic ${topicId} is not a mirror`
   // Whoever comes to lead a partition after the others have said that they stopped appends nothing.
-  if (mirrors.every(({ stopping }) => stopping !== undefined)) return `the mirror of topic ${topicId} stops`
+  if (mirrors.every(({ stopping }) => stopping !== undefined)) return `the mirror of topic ${topicId} is stopping`
   return isCurrent() ? undefined : stale
 }
 
@@ -61,14 +61,15 @@ function mirrorRefusal(
     return `it leads no partition of '${mirrorTopic}'`
   if (!isCurrent()) return stale
   const failed = next.state === 'FAILED' && current.state !== 'STOPPED' && current.stopping === undefined
-  if (next.state !== current.state && !failed) return `a mirror does not go from ${current.state} to ${next.state} so`
+  if (next.state !== current.state && !failed)
+    return `the transition from ${current.state} to ${next.state} is not allowed`
   const { stopping, stopPoints, startOffsets, sourceTopicId } = next
   const isSame =
     (stopping === undefined) === (current.stopping === undefined) &&
     stopPoints.length === current.stopPoints.length &&
     startOffsets.length === current.startOffsets.length &&
     sourceTopicId === current.sourceTopicId
-  return isSame ? undefined : `it may tell what happened to '${mirrorTopic}', and nothing else`
+  return isSame ? undefined : `it may only report events of '${mirrorTopic}'`
 }
 
-const stale = 'it was decided before another record was known'
+const stale = 'it is based on outdated link state'

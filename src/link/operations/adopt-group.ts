@@ -35,7 +35,7 @@ export async function adoptGroup(context: OperationContext, linkName: string, gr
     await context.linkChanges.append(linkId, [
       groupOffsetsStateRecord({ linkId, group, written: [...adopted.values()] }),
     ])
-    context.logger.info('a group is adopted', { group, offsets: present.length })
+    context.logger.info('adopted a group', { group, offsets: present.length })
     for (const name of ['ConsumerOffsetSync', 'ShareGroupOffsetSync']) runtime?.task(name)?.start()
     return present.length
   })

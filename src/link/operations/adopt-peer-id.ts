@@ -22,7 +22,7 @@ export async function adoptPeerId(context: OperationContext, linkId: Uuid, peerI
     const name = desired.link(linkId)?.name
     await linkChanges.remove(linkId, () => renamed(context, linkId, peerId))
     if (!desired.link(peerId)) return false
-    logger.info('both halves of a link have one id now', { link: name, linkId: peerId })
+    logger.info('adopted the link id of the remote cluster', { link: name, linkId: peerId })
     return true
   })
 }

@@ -119,7 +119,7 @@ export async function preflightLink(context: OperationContext, request: CreateLi
   const { checks } = await checkRemote(context, request.name, planned)
   const { warnings } = planned
   if (warnings.length > 0) checks.warn('PROPERTIES', warnings.join(' '))
-  else checks.passed('PROPERTIES', 'The name and the properties of the link are in order.')
+  else checks.passed('PROPERTIES', 'The link name and properties are valid.')
   return checks.results
 }
 

@@ -105,7 +105,7 @@ async function finishRestore(context: OperationContext, id: MirrorId, phase: Pha
   const exported = paths.length === 0 ? '' : `; exported to ${listed(paths)}`
   const reason = `restored, truncated: ${listed(places)}${exported}${groups}`
   await context.changes.transition(id, { event: 'caughtUp', reason, paused }, next => ({ ...next, stopPoints: [] }))
-  context.logger.info('a topic is a mirror again', { topic: id.mirrorTopic, recordsCut: sum(cuts) })
+  context.logger.info('restored a topic as a mirror', { topic: id.mirrorTopic, recordsCut: sum(cuts) })
 }
 
 /** In a history nobody reads hundreds of them. */

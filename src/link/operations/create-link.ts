@@ -37,7 +37,7 @@ export async function createLink(
       warnings.push(...found.checks.warnings)
       remoteClusterId = found.remoteClusterId
       linkId ??= found.peerLinkId
-    } else warnings.push('The remote cluster was not asked (validate_link=false).')
+    } else warnings.push('The remote cluster was not contacted (validate_link=false).')
     const link: LinkRecord = {
       linkId: linkId ?? randomUuid(),
       name,
@@ -65,9 +65,9 @@ export async function createLink(
 /** Whoever creates the other half next takes the id of this one, which it reads in the status topic; what there is to say if it cannot. */
 async function untold({ clock, published }: OperationContext): Promise<string[]> {
   const over = new AbortController()
-  const late = sleep(clock, publishedWithinMs, over.signal).then(() => 'it takes long')
+  const late = sleep(clock, publishedWithinMs, over.signal).then(() => 'timed out')
   const reason = await Promise.race([published().then(() => undefined, messageOf), late])
   over.abort()
   if (reason === undefined) return []
-  return [`The other cluster cannot read of this link yet (${reason}): create the other half when it can.`]
+  return [`This link is not visible to the remote cluster yet (${reason}). Wait before you create the link there.`]
 }

@@ -157,7 +157,7 @@ async function bind(context: OperationContext, topic: DestinationTopic, creation
 async function withdraw(context: OperationContext, creation: MirrorCreationRecord): Promise<void> {
   if (context.desired.creationOf(creation.mirrorTopic) === undefined) return
   await context.journal.append([intentTombstone(creation)])
-  context.logger.warn('the creation of a mirror topic was withdrawn', { topic: creation.mirrorTopic })
+  context.logger.warn('the creation of a mirror topic was rolled back', { topic: creation.mirrorTopic })
 }
 
 const intentTombstone = ({ linkId, mirrorTopic }: MirrorCreationRecord) =>

@@ -39,7 +39,7 @@ export async function syncOffsetsForFailover(
   const sequence = states.nextSequence()
   const upkeep = withDeadline(context.clock, FIRST_RESPONSE_MS, signal =>
     Promise.all(partsOf(signal).map(parts => keepGroupOffsets(parts, mirrors, { checksAll: true }))),
-  ).catch(error => context.logger.warn('group offsets were not renewed before a failover', { error: messageOf(error) }))
+  ).catch(error => context.logger.warn('group offsets were not synced before a failover', { error: messageOf(error) }))
   const problem = await whileSourceResponds(context, scope, async parts => {
     const [error] = await syncGroupOffsets(parts, localMirrors(parts, mirrors))
     if (error) throw new Error(error.message)
@@ -90,7 +90,7 @@ export async function previewOffsetsForFailover(
       }
     }
     for (const { behind, inUse } of compared.flatMap(ofKind => ofKind.get(row.mirrorTopicName) ?? [])) {
-      downgrade(inUse, { state: 'IN_USE', reason: 'the group has members here' })
+      downgrade(inUse, { state: 'IN_USE', reason: 'the group has active members on this cluster' })
       downgrade(behind, { state: 'STALE', reason: 'the source has a newer commit; a failover syncs it first' })
     }
     if (problem === undefined) return withGroups(row, [...groups.values()], [])

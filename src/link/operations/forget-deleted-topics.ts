@@ -13,7 +13,7 @@ export async function forgetDeletedTopics(context: OperationContext): Promise<vo
     // First what is not in the record: a topic of the same name would be born fenced.
     await destination.fence.forget(mirrorTopic)
     await changes.transition({ linkId, mirrorTopic, topicId }, { event: 'delete', reason: 'its topic was deleted' })
-    logger.info('a mirror ended with its topic', { topic: mirrorTopic })
+    logger.info('removed a mirror whose topic was deleted', { topic: mirrorTopic })
   }
   const epochs: StateRecord[] = []
   for (const topicId of [...desired.topicsWithEpochs()]) {

@@ -17,7 +17,7 @@ export function pauseMirror(context: OperationContext, id: MirrorId): Promise<Ve
     const { topicId } = context.changes.current(id)
     await context.peers.stopFetching({ ...id, topicId }).catch(error => {
       // They stop as soon as they hear of it.
-      context.logger.warn('another node has not said that it stopped', { topic, error: messageOf(error) })
+      context.logger.warn('another node has not confirmed that it stopped fetching', { topic, error: messageOf(error) })
     })
     return pauseResult(context, id)
   })

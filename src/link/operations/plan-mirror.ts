@@ -57,7 +57,10 @@ export async function planMirror(
   return await askSource(link.name, async () => {
     const { clusterId } = await source.describeCluster()
     if (clusterId !== link.remoteClusterId)
-      throw new SourceError('cluster-id', `cluster ${clusterId} answers, not ${link.remoteClusterId}`)
+      throw new SourceError(
+        'cluster-id',
+        `the bootstrap servers belong to cluster ${clusterId}, not ${link.remoteClusterId}`,
+      )
     const topic = await readSourceTopic(source, request.sourceTopicName, link)
     const view = await status.newest()
     const described = (await source.describeTopicConfigs([topic.name])).get(topic.name) ?? new Map()
@@ -78,7 +81,9 @@ export async function planDiscovered(
   const copied = copyConfigs(context, configs, request.discovered)
   const warnings = [...copied.warnings, ...notChecked]
   if (topic.topicId === ZERO_UUID)
-    warnings.push('The source has no topic ids (Kafka below 2.8): a recreated source topic cannot be told apart.')
+    warnings.push(
+      'The source has no topic ids (Kafka below 2.8), so a recreated source topic cannot be detected by its id.',
+    )
   return {
     chain,
     creation: {
@@ -123,7 +128,7 @@ async function readStartOffsets({ source, configs, signal }: PlanSubject, topic:
   return partitions.map((partition, index) => {
     const offset = offsets.get(partition)
     if (partition !== index || offset === undefined || offset < 0)
-      throw new SourceError('retriable', `the source gave no start offset for partition ${index} of ${topic.name}`)
+      throw new SourceError('retriable', `the source returned no start offset for partition ${index} of ${topic.name}`)
     return offset
   })
 }

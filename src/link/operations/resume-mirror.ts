@@ -31,7 +31,7 @@ export async function resumeMirror(context: OperationContext, id: MirrorId): Pro
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
   return await context.operations.run(mirrorQueue(id), async () => {
-    const again = record.failedFrom === 'PENDING_STOPPED' ? '; the promote that failed has to be asked for again' : ''
+    const again = record.failedFrom === 'PENDING_STOPPED' ? '; run the failed promote again' : ''
     const { topicId } = record
     const event = { event: 'resume', reason: `resumed on request${again}` } as const
     await context.changes.transition({ ...id, topicId }, event)
@@ -69,7 +69,7 @@ async function deletedAtSource(context: OperationContext, record: MirrorRecord):
     })
     return new Map(found)
   } catch (error) {
-    context.logger.debug('a resume does not know what the source has deleted', { error: messageOf(error) })
+    context.logger.debug('could not check for deleted source offsets before resuming', { error: messageOf(error) })
     return new Map()
   }
 }
@@ -131,9 +131,9 @@ function topicObstacle(topic: SourceTopic | undefined, record: MirrorRecord): st
   if (!topic) return `the source has no topic '${sourceTopic}'`
   const { topicId, partitions } = topic
   if (!isSameTopicId(topicId, sourceTopicId))
-    return `the source topic has id ${topicId} instead of ${sourceTopicId}: it was deleted and created anew`
+    return `the source topic has id ${topicId} instead of ${sourceTopicId}: it was deleted and recreated`
   return partitions.length < startOffsets.length
-    ? `the source topic has ${partitions.length} partitions, the mirror ${startOffsets.length}`
+    ? `the source topic has ${partitions.length} partitions, but the mirror has ${startOffsets.length}`
     : undefined
 }
 
@@ -158,6 +158,6 @@ async function partitionObstacle(
   if (!last) return undefined
   const verdict = await compareBatch(copies, last, await askBounds(copies))
   return verdict === 'different'
-    ? `partition ${partition}: the batch at offset ${last.baseOffset}, the mirror's last, is another one at the source`
+    ? `partition ${partition}: the mirror's last batch, at offset ${last.baseOffset}, differs from the source`
     : undefined
 }

@@ -92,7 +92,7 @@ async function assertReversible(
   if (record.mirrorTopic !== record.sourceTopic) throw refuse('its name differs from that of the source topic')
   const { destination } = context
   if (destination.topicConfig(record.topicId, 'unclean.leader.election.enable')?.value === 'true')
-    throw refuse('unclean.leader.election.enable is on')
+    throw refuse('unclean.leader.election.enable is true')
   const { runtime, source, status } = requireRunning(context, id.linkId)
   if (runtime.configs.must('cluster.link.paused')) throw linkError('LINK_PAUSED', { link: link.name })
   const { health } = runtime
@@ -103,7 +103,7 @@ async function assertReversible(
   return await askSource(link.name, async () => {
     const peer = peerOf(await status.newest(), link, destination.clusterId)
     if (peer.kind === 'problem') throw refuse(peer.message)
-    if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused at the other cluster`)
+    if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused on the remote cluster`)
     await assertSourceTakesPart(record, { source, contents: peer.contents, link, refuse })
     const result = await look(context, record, source)
     return {
@@ -133,15 +133,15 @@ async function assertSourceTakesPart(
 ): Promise<void> {
   const { sourceTopic, sourceTopicId } = record
   if (!contents.takesReverses)
-    throw refuse('the topics of the other cluster cannot be reversed (it runs an older version of Lockstep)')
+    throw refuse('the remote cluster runs an older version of Lockstep that cannot reverse its topics')
   const [topic] = await source.describeTopics([sourceTopic])
   if (topic?.topicId !== sourceTopicId)
     throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: sourceTopic, link: link.name })
   const mirror = contents.mirrorsNamed(sourceTopic).find(of => of.topicId === sourceTopicId && isMirroring(of))
-  if (mirror) throw refuse(`it is a mirror at the other cluster, too (of link '${mirror.linkName}')`)
+  if (mirror) throw refuse(`it is also a mirror on the remote cluster (link '${mirror.linkName}')`)
   const configs = (await source.describeTopicConfigs([sourceTopic])).get(sourceTopic)
   if (configs?.get('unclean.leader.election.enable')?.value === 'true')
-    throw refuse('unclean.leader.election.enable is on at the other cluster')
+    throw refuse('unclean.leader.election.enable is true on the remote cluster')
 }
 
 async function outlook(context: OperationContext, record: MirrorRecord, source: SourceCluster): Promise<VerbResult> {

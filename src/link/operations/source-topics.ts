@@ -84,7 +84,7 @@ async function explainTopic(
   }
 }
 
-const neverAsked: TopicOrigins = () => ({ kind: 'unknown', reason: 'the source was not asked' })
+const neverAsked: TopicOrigins = () => ({ kind: 'unknown', reason: 'the source was not contacted' })
 
 /** The source topic of a mirror, also of one that does not exist. Throws MIRROR_NAME_NOT_PREFIXED. */
 function sourceOf({ desired }: OperationContext, { linkId, prefix }: LinkFacts, mirrorTopic: string): string {
@@ -116,7 +116,7 @@ async function lookAtSource(
 /** Rejects with SourceError 'timeout' when the source takes too long. */
 async function inTime<T>({ clock }: OperationContext, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const late = new AbortController()
-  const reason = new SourceError('timeout', `the source did not answer within ${patienceMs / 1000} s`)
+  const reason = new SourceError('timeout', `the source did not respond within ${patienceMs / 1000} s`)
   const timer = clock.after(patienceMs, () => late.abort(reason))
   try {
     return await ask(late.signal)

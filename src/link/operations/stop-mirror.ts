@@ -265,7 +265,7 @@ async function recordHandOver(
 /** Producers of this cluster that got their ids before the barrier may have those of the source's; the log has forgotten the latter. */
 function overlaps(stopPoints: readonly StopPointRecord[]): string {
   const ids = [...new Set(stopPoints.flatMap(({ overlappingProducerIds }) => overlappingProducerIds))]
-  return ids.length === 0 ? '' : `; producer ids that may be in use at both clusters: ${ids.slice(0, 20).join(', ')}`
+  return ids.length === 0 ? '' : `; producers on both clusters may use the same id (${ids.slice(0, 20).join(', ')})`
 }
 
 /** Before the fence drops, or retention could be first. Whoever wants the old values back removes the overrides. */

@@ -28,7 +28,7 @@ export interface TakeOver {
 }
 
 const readOnlySource: TakeOver = {
-  note: 'This copy ends writable; that of the other cluster stays read-only until it is restored (truncate-and-restore).',
+  note: 'This topic becomes writable. The remote topic stays read-only until you run truncate-and-restore there.',
   isFork: false,
 }
 
@@ -55,12 +55,12 @@ export async function awaitClosedSource(
     if (!source && hasFailed) return undefined
     if (source?.withdrawn && hasFailed) return forkFor('it was failed over')
     if (source?.withdrawn)
-      throw refused(record, 'the other cluster was failed over: its copy stays writable, and this one follows it again')
+      throw refused(record, 'the remote topic was failed over and stays writable, so this topic mirrors it again')
     if (source && (!source.admitsWriters || withinMs === 0)) return readOnlySource
     const hindrance = peerHindrance(contents, linkId)
     if (withinMs === 0) return hindrance === undefined ? readOnlySource : forkFor(hindrance)
     if (source && !record.reversal?.hurried) await hurry(context, record)
-    if (clock.monotonicMs() >= untilMs) return forkFor(hindrance ?? 'it has not closed its copy')
+    if (clock.monotonicMs() >= untilMs) return forkFor(hindrance ?? 'it has not become read-only')
     await sleep(clock, lookMs)
   }
 }
@@ -75,7 +75,7 @@ async function hurry({ changes }: OperationContext, record: MirrorRecord): Promi
 const forkFor = (reason: string): TakeOver => ({ note: forkNote(reason), isFork: true })
 
 const forkNote = (reason: string): string =>
-  `This copy ends writable. That of the other cluster may be writable, too (${reason}): one of both has to be restored later.`
+  `This topic becomes writable. The remote topic may also be writable (${reason}), so one of them must be restored later.`
 
 /**
  * The old source is to stay what it was. Where the mirror answers, it says so first; it is refused if the mirror has taken over.
@@ -87,7 +87,7 @@ export async function withdrawReverse(
   { alone }: { readonly alone: boolean },
 ): Promise<VerbResult> {
   const first = context.changes.current(id)
-  const answer = alone ? 'it was not asked' : await mirrorContents(context, first)
+  const answer = alone ? 'it was not contacted' : await mirrorContents(context, first)
   if (typeof answer === 'string') return await standAlone(context, first, answer)
   assertNotTakenOver(answer, first)
   await context.changes.update(id, record =>
@@ -106,13 +106,13 @@ async function agreed(context: OperationContext, first: MirrorRecord): Promise<V
   for (;;) {
     const record = desired.mirror(linkId, mirrorTopic)
     const isGivenBack = record?.topicId !== topicId || record.state === 'STOPPED'
-    if (isGivenBack) return answerOf('This copy is writable again, and the mirror does not take over.')
+    if (isGivenBack) return answerOf('This topic is writable again, and the reverse is cancelled.')
     if (record.state !== 'PENDING_MIRROR' || record.reversal?.withdrawn !== true) throw refused(record, takenOver)
     if (clock.monotonicMs() >= untilMs) {
       const answer = await mirrorContents(context, record)
       if (record.reversal.givenUp !== undefined) return answerOf(givingBack)
       if (typeof answer === 'string') return await standAlone(context, record, answer)
-      return answerOf('This copy ends writable as soon as the mirror follows it again, which it has not said yet.')
+      return answerOf('This topic becomes writable when the remote cluster confirms that it is mirroring again.')
     }
     await sleep(clock, lookMs)
   }
@@ -123,10 +123,10 @@ export async function withdrawalOutlook(context: OperationContext, record: Mirro
   const answer = await mirrorContents(context, record)
   if (typeof answer === 'string') return forkNote(answer)
   assertNotTakenOver(answer, record)
-  return 'This copy ends writable, and the mirror follows it again.'
+  return 'This topic becomes writable, and the remote cluster mirrors it again.'
 }
 
-const takenOver = 'the other cluster has taken over, and its copy is the writable one'
+const takenOver = 'the remote cluster has taken over, and its topic is writable'
 
 function assertNotTakenOver(contents: StatusContents, record: MirrorRecord): void {
   const { linkId, mirrorTopic, sourceTopicId, reversal } = record
@@ -135,7 +135,7 @@ function assertNotTakenOver(contents: StatusContents, record: MirrorRecord): voi
 }
 
 async function standAlone(context: OperationContext, record: MirrorRecord, reason: string): Promise<VerbResult> {
-  const told = `failed over alone: the copy of the other cluster may be writable, too (${reason})`
+  const told = `failed over without confirmation: the remote topic may also be writable (${reason})`
   await keepAsStopped(context, record, told)
   context.incidents.count('fork')
   if (!context.destination.fence.hasOtherLeaders) return answerOf(forkNote(reason))
@@ -153,7 +153,7 @@ async function standAlone(context: OperationContext, record: MirrorRecord, reaso
   return answerOf(forkNote(reason))
 }
 
-const givingBack = 'This copy is being given back to its brokers, and is writable as soon as they have it.'
+const givingBack = 'This topic becomes writable when its reassignment to the Kafka brokers completes.'
 
 const answerOf = (warning: string): VerbResult => ({ partitions: [], openTransactions: 0, warnings: [warning] })
 
@@ -178,9 +178,9 @@ async function mirrorContents(context: OperationContext, record: MirrorRecord): 
 async function peerContents(context: OperationContext, { linkId }: MirrorRecord): Promise<StatusContents | string> {
   const runtime = context.runtime(linkId)
   const link = context.desired.link(linkId)
-  if (!runtime?.status || !link) return 'the link does not run'
+  if (!runtime?.status || !link) return 'the link is not running'
   const { health } = runtime
-  if (health.state !== 'ACTIVE') return `it does not answer: ${health.message ?? health.state}`
+  if (health.state !== 'ACTIVE') return `it is not responding: ${health.message ?? health.state}`
   const peer = peerOf(await runtime.status.newest(), link, context.destination.clusterId)
   return peer.kind === 'problem' ? peer.message : peer.contents
 }

@@ -14,7 +14,8 @@ export async function cutEverywhere(clock: Clock, partition: number, log: Mirror
     const { logEndOffset, highWatermark, replicasEnd } = await log.refresh()
     if (replicasEnd === logEndOffset && highWatermark === logEndOffset) return
     if (clock.monotonicMs() >= untilMs) {
-      const problem = minIsrProblem(log.state()) ?? `its in-sync replicas are not known to end at ${logEndOffset}`
+      const problem =
+        minIsrProblem(log.state()) ?? `its in-sync replicas have not confirmed the log end offset ${logEndOffset}`
       throw new Error(`partition ${partition}: ${problem}`)
     }
     await sleep(clock, lookMs)

@@ -32,9 +32,9 @@ test('a log of which nothing is the same, or that begins behind what is common, 
   const ours = batchesFrom(0, random, { count: 40, producerId: 1n, epoch: 1 })
   const theirs = batchesFrom(0, random, { count: 40, producerId: 2n, epoch: 1 })
   const refused = await findCutPoint(copiesOf(ours, theirs).copies, 30)
-  match(String(refused), /^no batch below offset 30 is the same at both clusters$/)
+  match(String(refused), /^no batch below offset 30 matches on both clusters$/)
   const behind = await findCutPoint(copiesOf(ours, ours, { logStartOffset: 20 }).copies, 10)
-  match(String(behind), /^the log begins at offset 20 here, and what both clusters have ends at 10$/)
+  match(String(behind), /^the local log starts at offset 20, but the records common to both clusters end at 10$/)
 })
 
 test('batches in a hole of the other log prove nothing, and those behind which something is the same are kept', async () => {

@@ -21,17 +21,19 @@ export async function findCutPoint(copies: BothCopies, limit: number): Promise<C
   const bounds = await askBounds(copies)
   const upTo = Math.min(limit, logEndOffset, bounds.latest)
   if (upTo < logStartOffset)
-    return `the log begins at offset ${logStartOffset} here, and what both clusters have ends at ${upTo}`
+    return `the local log starts at offset ${logStartOffset}, but the records common to both clusters end at ${upTo}`
   const last = await lastCommon(copies, upTo, bounds)
-  if (last === 'none') return `no batch below offset ${upTo} is the same at both clusters`
+  if (last === 'none') return `no batch below offset ${upTo} matches on both clusters`
   const warnings = last.isBelieved
-    ? [`what is below offset ${upTo} could not be compared: the other cluster has deleted it`]
+    ? [`records below offset ${upTo} could not be compared, because the remote cluster has deleted them`]
     : []
   const offset = last.isTop && upTo === logEndOffset ? logEndOffset : last.end
   // Compaction here removed older records of keys that are in what is cut off; the other cluster may have them still.
   const compactedTo = offset < logEndOffset ? await copies.log.compactedTo() : 0
   if (compactedTo > offset) {
-    warnings.push(`it was compacted up to offset ${compactedTo} here: all of it is cut off and mirrored anew`)
+    warnings.push(
+      `the local log was compacted up to offset ${compactedTo}, so it is fully truncated and mirrored again`,
+    )
     return { offset: logStartOffset, sourceEpoch: undefined, warnings }
   }
   return { offset, sourceEpoch: await sourceEpochBelow(copies, offset, bounds), warnings }

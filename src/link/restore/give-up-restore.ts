@@ -41,5 +41,5 @@ export async function finishGivingUp(context: OperationContext, id: MirrorId): P
   const { plan, givenUp: reason } = record.restore
   await destination.fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs })
   await changes.transition(id, { event: 'failover', reason })
-  logger.info('a restore was given up', { topic: id.mirrorTopic, reason })
+  logger.info('a restore was cancelled', { topic: id.mirrorTopic, reason })
 }

@@ -49,13 +49,12 @@ export async function planRestore(
     assertPromoted(peer.contents, link, { topic: sourceTopic, refuse })
     const { chain, warnings: unchecked } = checkedChain(view, { link, sourceTopic, mirrorTopic: name, clusterId })
     if (sourceTopic.partitions.length < topic.partitions)
-      throw refuse(`it has ${topic.partitions} partitions, at the other cluster ${sourceTopic.partitions.length}`)
+      throw refuse(`it has ${topic.partitions} partitions, but the remote topic has ${sourceTopic.partitions.length}`)
     const limits = recordedEnds(context, link, { topic, sourceTopic, contents: peer.contents })
     const warnings = [...unchecked]
     const cuts = await mapBounded([...Array(topic.partitions).keys()], parallel, async partition => {
       const limit = limits.get(partition)
-      if (limit === undefined)
-        throw refuse(`nothing tells what partition ${partition} has in common with that of the other cluster`)
+      if (limit === undefined) throw refuse(`the last common offset of partition ${partition} cannot be determined`)
       const log = await context.destination.openEndingLog(topic.topicId, partition)
       const found = await findCutPoint(
         { source: behindBarriers(source, phase), sourceTopic: name, partition, log },
@@ -92,12 +91,12 @@ function localTopic(
   if (link.mode !== 'BIDIRECTIONAL') throw refuse(`link '${link.name}' is not bidirectional`)
   if ((link.configs.get('cluster.link.prefix') ?? '') !== '') throw refuse(`link '${link.name}' has a prefix`)
   const topic = destination.topic(name)
-  if (!topic) throw refuse('it does not exist here')
+  if (!topic) throw refuse('it does not exist on this cluster')
   for (const { linkId, state } of desired.mirrorsOfTopic(topic.topicId))
     if (linkId !== link.linkId && state !== 'STOPPED')
       throw refuse(`it is a mirror of link '${desired.link(linkId)?.name ?? linkId}'`)
   if (destination.topicConfig(topic.topicId, 'unclean.leader.election.enable')?.value === 'true')
-    throw refuse('unclean.leader.election.enable is on, so what it has may change behind the comparison')
+    throw refuse('unclean.leader.election.enable is true, so the log could change after the comparison')
   return topic
 }
 
@@ -109,5 +108,5 @@ function assertPromoted(
 ): void {
   const mirror = contents.mirrorsNamed(topic.name).find(({ linkId }) => linkId === link.linkId)
   if (mirror && mirror.topicId === topic.topicId && isMirroring(mirror))
-    throw refuse(`the other cluster mirrors it (${mirror.state}): promote it or fail it over there first`)
+    throw refuse(`the remote cluster mirrors it (${mirror.state}): promote it or fail it over there first`)
 }

@@ -41,7 +41,7 @@ export async function settleGroups(context: SettledParts, records: readonly Mirr
       const error = await patiently(patience, () => settleGroup(context, mirrors, attempt)).catch(messageOf)
       if (error === undefined) return
       const { topics } = attempt
-      logger.warn('offsets of a group may lie beyond the end of a restored topic', { group, topics, error })
+      logger.warn('group offsets may be beyond the end of a restored topic', { group, topics, error })
       incidents.count('group_beyond_end')
       for (const list of topics?.map(topic => unsettled.get(topic)) ?? [unread]) list?.push(`${group} (${error})`)
     })
@@ -58,7 +58,7 @@ function syncedGroups(configs: LinkConfigs | undefined): (group: string) => bool
 function toldOf(unsettled: readonly string[]): string {
   if (unsettled.length === 0) return ''
   const more = unsettled.length > namedMax ? ` and ${unsettled.length - namedMax} more` : ''
-  return `; offsets of ${unsettled.length} group(s) may lie beyond the end: ${unsettled.slice(0, namedMax).join(', ')}${more}`
+  return `; offsets of ${unsettled.length} group(s) may be beyond the log end: ${unsettled.slice(0, namedMax).join(', ')}${more}`
 }
 
 interface Attempt {

@@ -29,7 +29,7 @@ export async function closeSource(
   await mapAll(logs, log => log.flush())
   await parts.phase.barrier()
   const sealedOffsets = logs.map(log => log.state().logEndOffset)
-  const told = `closed at ${shown(sealedOffsets)}: waiting for the mirror to take over`
+  const told = `read-only at ${shown(sealedOffsets)}: waiting for the mirror to take over`
   await noteReversal(parts, id, { sealedOffsets, abortedTransactions, told })
 }
 
@@ -52,10 +52,10 @@ async function transactionsToEnd(
   const { aborted, ending } = (await destination.abortTransactions?.(record.mirrorTopic, producerIds)) ?? noTransactions
   if (aborted > 0) {
     const { mirrorTopic: topic } = record
-    logger.warn('open transactions were aborted, since their topic is reversed', { topic, aborted })
+    logger.warn('aborted open transactions to reverse their topic', { topic, aborted })
     await noteReversal(parts, topicOf(record), { abortedTransactions: reversal.abortedTransactions + aborted })
   }
-  return aborted + ending > 0 ? `waiting for the end of ${aborted + ending} transaction(s)` : undefined
+  return aborted + ending > 0 ? `waiting for ${aborted + ending} transaction(s) to complete` : undefined
 }
 
 const noTransactions = { aborted: 0, ending: 0 } as const

@@ -15,7 +15,7 @@ export async function sealAgain(parts: ReversalParts, record: MirrorRecord): Pro
   const logs = await openLogs(parts, record)
   const ends = logs.map(log => log.state().logEndOffset)
   if (ends.every((end, partition) => end === sealedOffsets[partition])) return
-  parts.logger.warn('the source of a reverse ends elsewhere than it did', {
+  parts.logger.warn('the end offsets of the source changed during a reverse', {
     topic: record.mirrorTopic,
     sealedOffsets,
     ends,
@@ -33,7 +33,11 @@ export async function endsAt(
   if (logEndOffset === stopOffset) return true
   if (!parts.destination.fence.hasOtherLeaders || logEndOffset < stopOffset) return false
   if ((await countRecords(log, stopOffset)) > 0) return false
-  parts.logger.warn('markers behind where the mirror took over are cut', { partition, stopOffset, logEndOffset })
+  parts.logger.warn('truncating transaction markers beyond the switchover offset', {
+    partition,
+    stopOffset,
+    logEndOffset,
+  })
   await log.truncateTo(stopOffset)
   await log.flush()
   await cutEverywhere(parts.clock, partition, log)

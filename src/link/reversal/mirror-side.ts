@@ -24,7 +24,7 @@ export async function walkMirror(parts: ReversalParts, contents: StatusContents,
   if (!source) return await tell(parts, id, waitingFor(contents, record))
   const { sealedOffsets, reason } = source
   if (sealedOffsets.length === 0)
-    return await tell(parts, id, `the other cluster: ${reason || 'making its topic read-only'}`)
+    return await tell(parts, id, `the remote cluster: ${reason || 'making its topic read-only'}`)
   if (sealedOffsets.length !== startOffsets.length)
     return await tell(parts, id, `the source has ${sealedOffsets.length} partitions: waiting for them to be mirrored`)
   const logs = await openLogs(parts, record)
@@ -65,7 +65,7 @@ export async function cancelWithdrawn(
     const [cause] = [record.mirrorTopic, ...record.together.filter(isUnitId)].flatMap(entry => causes.get(entry) ?? [])
     if (!withdrawn.has(record) && cause === undefined) return
     const reason = withdrawn.has(record)
-      ? 'the source was failed over, and stays the source'
+      ? 'the source was failed over and remains the source'
       : `reverse cancelled, because the source of '${cause}' in the same request was failed over`
     await changes.transition(topicOf(record), { event: 'peerWithdraws', reason })
   })

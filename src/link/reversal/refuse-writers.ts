@@ -23,7 +23,7 @@ export async function refuseWriters(
   const waitsFor = await fence.stage(topicId)
   if (writers === 'admitted') {
     if (waitsFor !== undefined && !isHurried) {
-      await tell(parts, id, `getting ready, and writable meanwhile: ${waitsFor}`)
+      await tell(parts, id, `preparing, still writable: ${waitsFor}`)
       return undefined
     }
     const trueConfigs = topicConfigs.keptOf(topicId)
@@ -34,17 +34,17 @@ export async function refuseWriters(
     const { reversal } = await changes.update(id, current => {
       if (current.reversal?.writers !== 'admitted' || current.reversal.givenUp !== undefined) return current
       const leaving = { ...current.reversal, writers: 'leaving' as const, sinceMs: clock.nowMs() }
-      return { ...current, startOffsets, trueConfigs, reason: 'clients are being kept out', reversal: leaving }
+      return { ...current, startOffsets, trueConfigs, reason: 'blocking client writes', reversal: leaving }
     })
     if (reversal?.writers !== 'leaving') return undefined
-    logger.info('the source of a reverse is ready: clients are kept out from now on', { topic: record.mirrorTopic })
+    logger.info('blocking client writes to the source of a reverse', { topic: record.mirrorTopic })
   }
   if (writers === 'leaving') {
     await fence.shut(topicId)
     await noteReversal(parts, id, { writers: 'refused' })
   }
   if (waitsFor !== undefined) {
-    await tell(parts, id, `nobody can write it; ${waitsFor}`)
+    await tell(parts, id, `writes are blocked; ${waitsFor}`)
     return undefined
   }
   await fence.enclose(topicId)

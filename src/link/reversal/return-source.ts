@@ -48,7 +48,7 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
     if (writers === 'admitted') await fence.unstage({ topicId, plan })
     else await fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs })
   } catch (error) {
-    await tell(parts, topicOf(record), `being given back: ${messageOf(error)}`)
+    await tell(parts, topicOf(record), `rolling back: ${messageOf(error)}`)
     throw error
   }
   await changes.transition(topicOf(record), { event: 'failover', reason })

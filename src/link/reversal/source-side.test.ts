@@ -90,7 +90,7 @@ async function follows(of: MirrorStatus, known: MirrorRecord | undefined, revers
 test('a topic is closed for the mirror that asks for it, and for nobody else', async () => {
   deepEqual(await follows(mirror(), undefined), ['new PENDING_MIRROR'])
   const stopped = source({ state: 'STOPPED', reversal: undefined })
-  deepEqual(await follows(mirror(), stopped), ['peerReverses: the other cluster takes over'])
+  deepEqual(await follows(mirror(), stopped), ['peerReverses: the remote cluster is taking over'])
   deepEqual(await follows(mirror({ state: 'ACTIVE' }), undefined), [])
   // Its mirror and the request are published one after the other.
   deepEqual(await follows(mirror(), undefined, asked({ stateEpoch: request - 1 })), [])
@@ -109,7 +109,7 @@ test('a topic that was kept alone is not closed for the same request, but for an
   deepEqual(await follows(mirror(), kept), [])
   const next = { stateEpoch: request + 2, request: request + 2 }
   deepEqual(await follows(mirror({ stateEpoch: request + 2 }), kept, asked(next)), [
-    'peerReverses: the other cluster takes over',
+    'peerReverses: the remote cluster is taking over',
   ])
 })
 

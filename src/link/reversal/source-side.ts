@@ -65,7 +65,7 @@ export async function followPeer(parts: ReversalParts, contents: StatusContents,
     sourceClusterId: link.remoteClusterId ?? '',
     reversal: newReversal({ paused, request, sinceMs: timeMs, together: [], ...others }),
   }
-  const reason = 'the other cluster takes over'
+  const reason = 'the remote cluster is taking over'
   const id = { linkId, mirrorTopic, topicId: topic.topicId }
   if (isKnown) await changes.transition(id, { event: 'peerReverses', reason }, record => ({ ...record, ...more }))
   else {
@@ -105,7 +105,7 @@ const mirrorFailed = 'the mirror has failed, and cannot take over: resume it, or
 async function leftAlone(parts: ReversalParts, record: MirrorRecord, { withdrawn }: ReversalRecord): Promise<void> {
   if (!(await isTopicThere(parts.source, record)))
     return await giveBack(parts, record, 'reverse cancelled: the mirror was deleted')
-  if (!withdrawn) return await tell(parts, topicOf(record), `${ordinaryThere}: fail this one over, then restore it`)
+  if (!withdrawn) return await tell(parts, topicOf(record), `${ordinaryThere}: fail over this topic, then restore it`)
   await keepAsStopped(parts, record, `reverse cancelled: ${ordinaryThere}`)
   parts.incidents.count('fork')
   await finishGivingBack(parts, topicOf(record))
@@ -160,7 +160,11 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
     if (stopOffset === undefined || !(await endsAt(parts, { partition, log }, stopOffset))) missing.push(partition)
   }
   if (missing.length > 0)
-    return await tell(parts, id, `the other cluster took over without all of partition(s) ${missing}: restore it`)
+    return await tell(
+      parts,
+      id,
+      `the remote cluster took over with records missing from partition(s) ${missing}: run truncate-and-restore`,
+    )
   await parts.phase.barrier()
   // It leads already where others could.
   if (!destination.fence.hasOtherLeaders) await destination.fence.enclose(topicId)

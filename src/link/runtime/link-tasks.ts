@@ -183,7 +183,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
   }
   const isMirrored = (record: MirrorRecord) => stillMirrored(parts, record) !== undefined
   const changed = ({ mirrorTopic }: MirrorRecord, changes: ReadonlyMap<string, string | null>) =>
-    logger.info('configs of a mirror follow its source', { topic: mirrorTopic, ...Object.fromEntries(changes) })
+    logger.info('synced the topic configs of a mirror', { topic: mirrorTopic, ...Object.fromEntries(changes) })
   return async (mirrors, signal) => {
     const owned = copiedTopicConfigs(link.configs)
     const view = await link.status.recent()

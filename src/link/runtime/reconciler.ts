@@ -152,7 +152,7 @@ export class Reconciler {
       .run(queue, job)
       .then(
         () => this.#backoff.reset(),
-        error => this.#failed(`an unfinished operation (${queue}) will be tried again`, error),
+        error => this.#failed(`an unfinished operation (${queue}) will be retried`, error),
       )
       .finally(() => this.#continuing.delete(queue))
     this.#continuing.set(queue, attempt)

@@ -72,7 +72,7 @@ const hints: Partial<Record<MirrorView['status'], string>> = {
     'The restore continues automatically. To cancel it before truncation starts, run lockstep mirror failover.',
   PENDING_RESTORE: 'Mirroring starts automatically after the truncation.',
   SOURCE_UNAVAILABLE: 'Mirroring resumes automatically when the source is available.',
-  FAILED: 'Resume it when the cause is gone; where that is refused, delete the topic and create the mirror anew.',
+  FAILED: 'Fix the cause and resume the mirror. If the resume is rejected, delete the topic and recreate the mirror.',
 }
 
 /** The other cluster has the copy that is written; a failover here is refused. */

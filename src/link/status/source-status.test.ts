@@ -149,7 +149,7 @@ test('damaged and strange batches are reported, and what follows them is read', 
   publish(cluster())
   const view = await status.newest()
   ok(view.kind === 'read')
-  match(view.contents.problems.join(), /4 piece\(s\) of it cannot be read/)
+  match(view.contents.problems.join(), /4 part\(s\) of it cannot be read/)
   match(view.contents.problemOf('orders') ?? '', /./, 'nobody can say what the damaged record was about')
 })
 
@@ -166,7 +166,7 @@ test('bytes that are no batch end the reading, not the node', async () => {
   }
   const view = await status.newest()
   ok(view.kind === 'read')
-  match(view.contents.problems.join(), /1 piece\(s\) of it cannot be read/)
+  match(view.contents.problems.join(), /1 part\(s\) of it cannot be read/)
 })
 
 test('a cluster that does not answer is not waited for longer than its time', async () => {

@@ -105,7 +105,7 @@ export class SourceStatus {
       return { kind: 'read', contents: found }
     } catch (error) {
       if (error instanceof SourceError && error.failure === 'authorization')
-        return { kind: 'refused', message: `the link may not read ${statusTopicName}: ${error.message}` }
+        return { kind: 'refused', message: `the link is not authorized to read ${statusTopicName}: ${error.message}` }
       return { kind: 'failed', error, contents: this.#whole?.contents }
     } finally {
       timer.cancel()

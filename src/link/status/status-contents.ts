@@ -117,7 +117,7 @@ export class StatusContents {
       return `${what}: ${reason}`
     })
     if (this.#garbage === 0) return named
-    return [...named, `${this.#garbage} piece(s) of it cannot be read, the last one: ${this.#lastGarbage}`]
+    return [...named, `${this.#garbage} part(s) of it cannot be read; last error: ${this.#lastGarbage}`]
   }
 
   #forget(text: string): void {

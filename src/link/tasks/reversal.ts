@@ -68,7 +68,7 @@ export async function reverseMirrors(engine: EngineParts, of: ReversedLink): Pro
     .filter(record => problem !== undefined && isUnderWay(record))
     .map(({ mirrorTopic: topic }) => ({
       code: 'INTERNAL_ERROR',
-      message: `${topic}: at the other cluster: ${problem}`,
+      message: `${topic}: on the remote cluster: ${problem}`,
     }))
   const attempt = async (topic: string, work: () => Promise<void>) => {
     try {

@@ -54,7 +54,7 @@ const switches: Readonly<Record<string, string>> = {
 function whyNotConfigured(name: string): string {
   if (name === 'PeerCheck' || name === 'Reversal') return 'The link is not bidirectional.'
   const property = switches[name]
-  return property === undefined ? 'The link was not started on this node yet.' : `${property} is false.`
+  return property === undefined ? 'The link has not been started on this node yet.' : `${property} is false.`
 }
 
 function taskView(context: OperationContext, link: LinkRecord, name: string): LinkView['tasks'][number] {

@@ -118,7 +118,9 @@ const refused = (message: string): Placement => ({
 
 const tooFew = (wanted: number, present: number): Placement =>
   refused(
-    `Unable to replicate the partition ${wanted} time(s): The target replication factor of ${wanted} cannot be reached because only ${present} Kafka broker(s) are alive and take new replicas; Lockstep nodes do not count.`,
+    `Unable to replicate the partition ${wanted} time(s): The target replication factor of ${wanted} cannot be reached because only ${present} Kafka broker(s) are running and accept new replicas; Lockstep nodes do not count.`,
   )
 
-const withoutNode: Placement = refused('No Lockstep node is alive and takes new mirrors.')
+const withoutNode: Placement = refused(
+  'No running Lockstep node accepts new mirrors. Start a node, or resume a drained one.',
+)

@@ -37,7 +37,7 @@ export class PeerCallService implements PeerCallHandler {
   async answer(name: string, body: unknown, nodeId: number): Promise<CallAnswer<CallName>> {
     const { term } = (body ?? {}) as { readonly term?: unknown }
     if (typeof term !== 'number' || !Object.hasOwn(this.#answers, name))
-      return { kind: 'failed', message: `this node knows no call '${name}' of that form` }
+      return { kind: 'failed', message: `this node does not support the call '${name}' with these arguments` }
     const refusal = this.#terms.refusal({ nodeId, term })
     if (refusal !== undefined) return { kind: 'failed', message: refusal }
     return await this.#run(name as CallName, body)

@@ -135,7 +135,7 @@ test('what goes wrong at the other node, or on the way there, names the node', a
 
 test('a coordinator that is none any more, or has another key, is refused and changes nothing', async t => {
   const deposed = await scene(t, { term: 3 })
-  await rejects(deposed.calls.engine(1002).stopFetching(mirror, 1), /term 3 of node 1001 is over/)
+  await rejects(deposed.calls.engine(1002).stopFetching(mirror, 1), /term 3 of node 1001 has ended/)
   const stranger = await scene(t, { term: 4, key: 'another' })
   await rejects(stranger.calls.engine(1002).stopFetching(mirror, 1), /lockstep.secret.key.file/)
   const stopping = await scene(t)

@@ -101,7 +101,7 @@ function historyRoute(app: RestApp, context: RestContext): void {
     `${ROOT}/:mirror_topic_name/history`,
     {
       schema: {
-        summary: 'The last 100 state changes and incidents of a mirror with their reasons, the newest first',
+        summary: 'List the last 100 state changes and incidents of a mirror, newest first',
         tags: ['mirrors'],
         params: MirrorParams,
         response: { 200: MirrorStateChangeList, ...commonErrors },
@@ -181,7 +181,7 @@ function verbRoute(app: RestApp, context: RestContext, verb: MirrorVerb): void {
     `${ROOT}::${verb}`,
     {
       schema: {
-        summary: `${verb} of the named mirrors, or of those whose whole name matches a pattern; errors are per topic`,
+        summary: `Run ${verb} on mirrors selected by name or by a pattern for the whole name; errors are reported per topic`,
         tags: ['mirrors'],
         params: LinkParams,
         querystring: Type.Object({ validate_only: Flag, include_partition_level_truncation_data: Flag }),

@@ -163,7 +163,10 @@ export class KafkaSourceFetcher implements SourceFetcher {
     if (answer.kind === 'missing')
       this.#outcomes.report(partition, { kind: 'topic-missing', message: `the source has no topic ${topic}` })
     else if (answer.kind === 'unauthorized')
-      this.#outcomes.report(partition, { kind: 'authorization', message: `the link may not describe topic ${topic}` })
+      this.#outcomes.report(partition, {
+        kind: 'authorization',
+        message: `the link is not authorized to describe topic ${topic}`,
+      })
     else this.#outcomes.unreachable(partition, sourceErrorForCode(answer.errorCode, `describing topic ${topic}`))
   }
 

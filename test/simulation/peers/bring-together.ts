@@ -12,7 +12,7 @@ import type { SimulatedPeer } from './simulated-peer.ts'
 const attemptsMax = 10
 
 /** Refusals after which the documentation says: delete the topic, and mirror it anew. */
-const nothingCommon = /nothing tells what|is the same at both clusters|the log begins at offset/
+const nothingCommon = /the last common offset of partition|matches on both clusters|the local log starts at offset/
 
 export async function bringTogether(run: PeersRun): Promise<void> {
   const { world } = run
@@ -67,7 +67,7 @@ async function react(
   { side, topic, answer }: Move & { readonly topic: string; readonly answer: string },
 ): Promise<void> {
   const other = world.other(side)
-  const [, partitions] = /it has (\d+) partitions, at the other cluster/.exec(answer) ?? []
+  const [, partitions] = /it has (\d+) partitions, but the remote topic has/.exec(answer) ?? []
   if (partitions !== undefined) clients.grow(other, topic, Number(partitions))
   const isStranger = nothingCommon.test(answer) || (other.isWritable(topic) && side.logs(topic).length === 0)
   if (!isStranger) return

@@ -33,7 +33,7 @@ test('the installation guide ends with a configuration that can be used', async 
   const text = `cd '${unpacked}'\n${configure.text.replaceAll('/etc/lockstep', join(folder, 'etc'))}`
   const { failed, output } = await shell.run({ ...configure, text })
   equal(failed, '', output)
-  match(output, /^The configuration can be used\.$/m)
+  match(output, /^The configuration is valid\.$/m)
 })
 
 test('the package holds the emitted product, its licence and its documents, and no test', () => {
@@ -94,7 +94,7 @@ async function startNode(name: string): Promise<{ kafka: string; url: string; no
   }
   await writeProperties(config, properties)
   const checked = await lockstep(['server', '--check', '--config', config])
-  deepEqual([checked.status, checked.stdout], [0, 'The configuration can be used.\n'], checked.stderr)
+  deepEqual([checked.status, checked.stdout], [0, 'The configuration is valid.\n'], checked.stderr)
   const url = `http://127.0.0.1:${rest}`
   const node = await startProcess(binary, ['server', '--config', config], { env })
   await eventually(async () => equal((await fetch(`${url}/readyz`)).status, 200, node.output()))

@@ -119,7 +119,7 @@ test('a standalone mirror takes over from a topic of Kafka brokers, which follow
   deepStrictEqual((await leadersIn(java(), topic)).toSorted(), [1, 2])
   const done = await lockstep(survivor.node, [...verb, '--force', '--wait=90s'])
   strictEqual(done.status, 0, done.stderr)
-  match(done.stderr, /orders: .*; other side: [A-Z_]{2,}/)
+  match(done.stderr, /orders: .*; remote cluster: [A-Z_]{2,}/)
   const [told = ''] = /Writes were blocked for \d+ ms; 0 transactions aborted\./.exec(done.stderr) ?? []
   ok(told, done.stderr)
   t.diagnostic(told)
@@ -190,7 +190,7 @@ test('a mirror that is failed over in between has the source closed, which then 
   await eventually(async () => {
     const mirror = await mirrorAt('original')
     if (mirror?.mirror_status === 'ACTIVE') return
-    ok(/restore it/.test(mirror?.reason ?? ''), mirror?.reason ?? '')
+    ok(/records missing from .*: run truncate-and-restore/.test(mirror?.reason ?? ''), mirror?.reason ?? '')
     await world.original.link.must('truncate-and-restore', [topic])
   })
   await follows()
@@ -204,7 +204,7 @@ const moments: Readonly<Record<string, () => Promise<boolean>>> = {
   'clients are kept out': async () =>
     (await topicConfigAt(world.cluster.node(1).address, topic, 'max.message.bytes')) === '78',
   'the node leads': async () => (await leadersIn(java(), topic)).includes(1001),
-  'the source is closed': async () => /^closed at/.test((await mirrorAt('original'))?.reason ?? ''),
+  'the source is closed': async () => /^read-only at/.test((await mirrorAt('original'))?.reason ?? ''),
   'the mirror is writable': async () => (await statusAt('survivor')) === 'STOPPED',
 }
 

@@ -151,7 +151,7 @@ test('what the successor deleted behind the common end is not missed: the log is
   strictEqual(row.messages_truncated, 3 * perGeneration)
   strictEqual(row.partition_level_truncation_data?.[0]?.offset_truncated_to, commonEnd)
   deepStrictEqual(dry.partition_level_truncation_data, row.partition_level_truncation_data)
-  match(row.warnings?.join(' ') ?? '', /could not be compared: the other cluster has deleted it/)
+  match(row.warnings?.join(' ') ?? '', /could not be compared, because the remote cluster has deleted it/)
   await east.link.waitForStatus('deleted-there', 'ACTIVE')
   await eventually(async () => {
     deepStrictEqual(await ends(east, 'deleted-there'), [[commonEnd + perGeneration, commonEnd + 3 * perGeneration]])
@@ -163,14 +163,17 @@ test('what the successor deleted behind the common end is not missed: the log is
 })
 
 test('where retention took away here what both had, nothing is cut, and nothing is changed', async () => {
-  await isRefused('deleted-here', /the log begins at offset 24 here, and what both clusters have ends at 18/)
+  await isRefused(
+    'deleted-here',
+    /the local log starts at offset 24, but the records common to both clusters end at 18/,
+  )
 })
 
 test('what was compacted because of records that are cut off is mirrored anew', async () => {
   const { east, west } = world
   const row = await restored('compacted-here')
   strictEqual(row.partition_level_truncation_data?.[0]?.offset_truncated_to, 0)
-  match(row.warnings?.join(' ') ?? '', /was compacted up to offset \d+ here: all of it is cut off and mirrored anew/)
+  match(row.warnings?.join(' ') ?? '', /was compacted up to offset \d+, so it is fully truncated and mirrored again/)
   await east.link.waitForStatus('compacted-here', 'ACTIVE')
   // Its cleaner is at work: a file may go while it is read.
   const values = await eventually(async () => {
@@ -203,5 +206,5 @@ test('what the successor compacted away does not hide where the two parted', asy
 })
 
 test('where compaction left nothing to compare, nothing is cut, and nothing is changed', async () => {
-  await isRefused('overwritten-there', /no batch below offset 18 is the same at both clusters/)
+  await isRefused('overwritten-there', /no batch below offset 18 matches on both clusters/)
 })

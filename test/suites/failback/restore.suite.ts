@@ -139,7 +139,7 @@ test('what cannot be proven is not cut', async () => {
   for (const peer of [east, west]) await createTopic(peer, 'strangers', 1)
   await eventually(async () => {
     const row = await east.link.restore('strangers')
-    match(row?.error_message ?? '', /nothing tells what partition 0 has in common/)
+    match(row?.error_message ?? '', /the last common offset of partition 0 cannot be determined/)
   })
   const mirrored = await west.link.restore(topic)
   match(mirrored?.error_message ?? '', /is ACTIVE, so restore is not allowed/)

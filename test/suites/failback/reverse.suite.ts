@@ -96,7 +96,7 @@ test('a mirror takes over by one command, which shows both sides and how long no
   })
   const done = await lockstep(west.node, [...verb, '--force', '--wait=90s'])
   strictEqual(done.status, 0, done.stderr)
-  match(done.stderr, /orders: .*; other side: [A-Z_]{2,}/)
+  match(done.stderr, /orders: .*; remote cluster: [A-Z_]{2,}/)
   match(done.stderr, /Writes were blocked for \d+ ms; 0 transactions aborted\./)
   await eventually(() => ok(writers.acknowledged.some(({ at }) => at === 'first 1')))
   await writers.stop()
@@ -161,7 +161,7 @@ test('a failover without the other side says that two may be writable, and they 
     await east.link.waitForStatus(topic, 'PENDING_MIRROR')
     await west.node.kill()
     const [row] = await east.link.must('failover', [topic])
-    match(row?.warnings?.[0] ?? '', /may be writable, too/)
+    match(row?.warnings?.[0] ?? '', /may also be writable/)
     strictEqual((await east.link.waitForStatus(topic, 'STOPPED')).mirror_status, 'STOPPED')
     await open.transaction.commit()
   } finally {
@@ -177,7 +177,7 @@ test('a failover without the other side says that two may be writable, and they 
 const moments: Readonly<Record<string, (mirror: Peer) => Promise<boolean>>> = {
   'the mirror waits': async mirror => (await statusOf(mirror)) !== 'ACTIVE',
   'the source refuses writers': async mirror => (await statusOf(other(mirror))) === 'PENDING_MIRROR',
-  'the source is closed': async mirror => /^closed at/.test((await mirrorOf(other(mirror)))?.reason ?? ''),
+  'the source is closed': async mirror => /^read-only at/.test((await mirrorOf(other(mirror)))?.reason ?? ''),
   'the mirror has everything': async mirror => /^(PENDING_STOPPED|STOPPED)$/.test(await statusOf(mirror)),
   'the mirror is writable': async mirror => (await statusOf(mirror)) === 'STOPPED',
   'the source follows': async mirror => (await statusOf(other(mirror))) === 'ACTIVE',

@@ -95,8 +95,8 @@ test('what another tool takes off a fence is up again, told and counted, and rea
     strictEqual(await topicConfigAt(cluster.node(1).address, 'orders', 'max.message.bytes'), '78')
     const told = (await link.history('orders')).filter(({ event }) => event === 'fence_changed')
     const reasons = told.map(({ reason }) => reason).join()
-    match(reasons, /restored: the ACL that denies WRITE/)
-    match(reasons, /restored: the ACL that allows the rest/)
+    match(reasons, /restored: the DENY WRITE ACL/)
+    match(reasons, /restored: the ALLOW ALL ACL/)
     match(reasons, /restored: max\.message\.bytes/)
     const { body } = await node.rest.request('GET', '/metrics')
     match(String(body), new RegExp(`lockstep_incidents_total\\{kind="fence_changed"\\} ${told.length}`))
@@ -118,7 +118,7 @@ test('a promote with a broker down: the other one leads, no producer is taken fo
     deepStrictEqual([placed?.leader, placed?.isr], [1, [1]])
   })
   const told = (await link.history('orders')).map(({ reason }) => reason).join()
-  match(told, /broker 2 is not in sync/)
+  match(told, /broker 2 is out of sync/)
   // Whose records are taken for repetitions is told where the first ones are.
   const resetMarkers = PRODUCERS
   let end = PRODUCERS * RECORDS + resetMarkers

@@ -257,7 +257,7 @@ test('with a Kafka broker down a mirror is released to the other one, and the on
   const { obstacles, warnings } = await other.fence.outlook(topicId, 'promote')
   deepStrictEqual(
     [obstacles.size, warnings],
-    [0, ['broker 2 is not in sync with 1 of its partitions and gets them when it is back']],
+    [0, ['broker 2 is out of sync for 1 of its partitions and will catch up when it returns']],
   )
   await other.fence.release({ topicId, verb: 'promote', plan, endOffsets: [0], configs: new Map() })
   strictEqual(leaderOf(other, 'invoices'), 1)

@@ -84,7 +84,10 @@ test('creating the source side names what is wrong, and neither a failure nor a 
     [{ 'security.protocol': 'SSL' }, /AUTHENTICATION_ERROR.*HTTP 401/],
     [{ 'sasl.jaas.config': jaasOf('guest') }, /AUTHORIZATION_ERROR.*User:guest/],
     [{ 'ssl.truststore.location': stranger }, /TLS_ERROR.*not trusted/],
-    [{ 'bootstrap.servers': inbound.node.rest.origin.replace('127.0.0.1', 'localhost') }, /for another host/],
+    [
+      { 'bootstrap.servers': inbound.node.rest.origin.replace('127.0.0.1', 'localhost') },
+      /does not match the host name/,
+    ],
     [{ 'bootstrap.servers': `127.0.0.1:${destinationPort}` }, /check that this is the REST listener/],
     [{ 'bootstrap.servers': `127.0.0.1:${unusedPort}` }, /ECONNREFUSED/],
     [{ 'local.sasl.jaas.config': jaasOf('reader', 'wrong') }, /AUTHENTICATION_ERROR.*local\.\* properties/],

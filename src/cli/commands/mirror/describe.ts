@@ -65,11 +65,11 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
       context.terminal.out(`  Partition ${range.partition}: ${range.start_offset} to ${range.end_offset - 1}\n`)
   }
   if (mirror.reversal) note(reversalText(mirror.reversal))
-  note(`Allowed now: ${mirror.allowed_actions.join(', ') || 'nothing'}`)
+  note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)
 }
 
 function reversalText(reversal: NonNullable<MirrorData['reversal']>): string {
   const { read_only_ms: ms, aborted_transactions: aborted } = reversal
   const window = ms === null ? '' : `. Writes were blocked for ${ms} ms; ${counted(aborted, 'transaction')} aborted.`
-  return `Other side: ${peerText(reversal)}${window}`
+  return `Remote cluster: ${peerText(reversal)}${window}`
 }

@@ -61,7 +61,7 @@ function progressText(mirror: MirrorData | undefined, action: MirrorAction): str
   const lag = maxLag(mirror)
   const behind = mirror.mirror_status.startsWith('PENDING') && lag !== null && lag > 0 ? ` lag ${grouped(lag)}` : ''
   const own = `${status}${behind}${mirror.reason === null ? '' : ` (${mirror.reason})`}`
-  return mirror.reversal ? `${own}; other side: ${peerText(mirror.reversal)}` : own
+  return mirror.reversal ? `${own}; remote cluster: ${peerText(mirror.reversal)}` : own
 }
 
 /** The other one of two that change roles. */
