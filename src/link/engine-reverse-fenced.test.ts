@@ -48,7 +48,7 @@ test('clients write until the copy is made, then nobody does, and the topic foll
   deepEqual(states(world), ['PENDING_SYNCHRONIZE', 'PENDING_MIRROR'])
   equal(isFenced(east), false)
   east.write('orders', batchAt(3, 2))
-  match(west.engine.describeMirror('twin', 'orders').reason ?? '', /writable meanwhile: partition 0 is being copied/)
+  match(west.engine.describeMirror('twin', 'orders').reason ?? '', /still writable: partition 0 is being copied/)
   deepEqual(east.engine.writeStatus(east.cluster.topicNamed('orders')?.topicId ?? '', 'orders'), {
     ...{ kind: 'writable', isStaged: true },
   })

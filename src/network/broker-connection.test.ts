@@ -183,7 +183,7 @@ test('a request without an answer closes the connection and fails what waits beh
   await clock.advance(1000)
   await Promise.all(answers)
   assert.equal(connection.isOpen, false)
-  assert.match(String(await connection.closed), /no answer/)
+  assert.match(String(await connection.closed), /no response/)
 })
 
 test('a request that its caller gives up leaves the connection usable', async t => {

@@ -45,7 +45,7 @@ test('a controller that will not hear us is told by its error', async t => {
   )
   await rejects(
     forwardRequest(questionsOf(t, quorum), request),
-    /refuses CreateTopics in an Envelope with CLUSTER_AUTH/,
+    /rejected the controller request CreateTopics in an Envelope with CLUSTER_AUTH/,
   )
 })
 

@@ -190,7 +190,7 @@ test('a mirror that is failed over in between has the source closed, which then 
   await eventually(async () => {
     const mirror = await mirrorAt('original')
     if (mirror?.mirror_status === 'ACTIVE') return
-    ok(/records missing from .*: run truncate-and-restore/.test(mirror?.reason ?? ''), mirror?.reason ?? '')
+    ok(/then restore it|run truncate-and-restore/.test(mirror?.reason ?? ''), mirror?.reason ?? '')
     await world.original.link.must('truncate-and-restore', [topic])
   })
   await follows()

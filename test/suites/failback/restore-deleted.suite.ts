@@ -151,7 +151,7 @@ test('what the successor deleted behind the common end is not missed: the log is
   strictEqual(row.messages_truncated, 3 * perGeneration)
   strictEqual(row.partition_level_truncation_data?.[0]?.offset_truncated_to, commonEnd)
   deepStrictEqual(dry.partition_level_truncation_data, row.partition_level_truncation_data)
-  match(row.warnings?.join(' ') ?? '', /could not be compared, because the remote cluster has deleted it/)
+  match(row.warnings?.join(' ') ?? '', /could not be compared, because the remote cluster has deleted them/)
   await east.link.waitForStatus('deleted-there', 'ACTIVE')
   await eventually(async () => {
     deepStrictEqual(await ends(east, 'deleted-there'), [[commonEnd + perGeneration, commonEnd + 3 * perGeneration]])
