@@ -30,6 +30,9 @@ const MOVED: Readonly<Record<string, string>> = {
   'cli/rest-client': 'admin/rest-client',
   'cli/rest-failure': 'admin/rest-failure',
   'link/coordination/bounded': 'core/bounded-work',
+  'link/engine-api': 'link/api/engine-api',
+  'link/errors': 'link/api/errors',
+  'link/ports': 'link/ports/index',
 }
 
 function keepOldPaths(): void {

@@ -15,7 +15,7 @@ import { type KafkaServer, listen } from '../src/network/server-listener.ts'
 import { ClusterConnections } from '../src/node/joined/cluster-connections.ts'
 import { joinedCluster, joinedCoordinators } from '../src/node/joined/joined-broker.ts'
 import { Startup } from '../src/node/startup.ts'
-import { MirrorPartition } from '../src/replica/mirror-partition.ts'
+import { MirrorWriter } from '../src/replica/mirror-writer.ts'
 import type { Partition } from '../src/replica/partition.ts'
 import { ProducerIds } from '../src/replica/producer-ids.ts'
 import type { Replica } from '../src/replica/replica.ts'
@@ -115,8 +115,8 @@ export class JoinedReplicaNode {
     return this.replicas.lookupReplica(found.id, index)
   }
 
-  mirror(topic: string, index = 0): MirrorPartition {
-    return new MirrorPartition(this.partition(topic, index), this.replicas)
+  mirror(topic: string, index = 0): MirrorWriter {
+    return new MirrorWriter(this.partition(topic, index), this.replicas)
   }
 
   /** As the metadata has it. */

@@ -1,14 +1,14 @@
 /** docs/generated/errors.md: every error that REST and the command line can show, from the tables of error rows. */
 import { controllerErrors } from '../../src/controller/local/controller-errors.ts'
 import type { ErrorRow, ErrorTable } from '../../src/core/errors.ts'
-import { linkErrors } from '../../src/link/errors.ts'
+import { linkErrors } from '../../src/link/api/errors.ts'
 import { restErrors } from '../../src/rest/errors.ts'
 import { code, type Page, plain, table, yesNo } from './markdown.ts'
 
 /** Every table of errors that somebody may see. */
 export const errorTables: readonly { readonly title: string; readonly source: string; readonly errors: ErrorTable }[] =
   [
-    { title: 'Links and mirrors', source: 'src/link/errors.ts', errors: linkErrors },
+    { title: 'Links and mirrors', source: 'src/link/api/errors.ts', errors: linkErrors },
     { title: 'REST', source: 'src/rest/errors.ts', errors: restErrors },
     { title: 'Cluster', source: 'src/controller/local/controller-errors.ts', errors: controllerErrors },
   ]

@@ -1,6 +1,6 @@
 /** docs/generated/link-properties.md: the properties of a link. */
 import type { ConfigRow } from '../../src/core/config-rows.ts'
-import { linkConfigKeys, linkConfigRows, linkConfigSynonyms } from '../../src/link/configs/link-config-rows.ts'
+import { linkConfigKeys, linkConfigRows, linkConfigSynonyms } from '../../src/link/config/link-config-rows.ts'
 import { defaultText } from './config-text.ts'
 import { code, type Page, plain, table, yesNo } from './markdown.ts'
 
@@ -18,7 +18,7 @@ export function linkPropertiesPage(): Page {
   return {
     name: 'link-properties.md',
     title: 'Link properties',
-    sources: ['src/link/configs/link-config-rows.ts', 'src/link/configs/security-config-rows.ts'],
+    sources: ['src/link/config/link-config-rows.ts', 'src/link/config/security-config-rows.ts'],
     body: [
       `Durations are in milliseconds, sizes in bytes. Also accepted: ${synonyms.join(', ')}.`,
       table(['property', 'type', 'default', 'allowed', 'updatable', 'meaning'], lines),

@@ -1,6 +1,6 @@
 /** docs/generated/mirror-states.md: the state table of mirror topics, as a table and as a diagram. */
 
-import { mirrorTopicErrors } from '../../src/link/states/mirror-topic-error.ts'
+import { mirrorTopicErrors } from '../../src/link/state/records/mirror-topic-error.ts'
 import {
   allowedVerbs,
   followsSource,
@@ -11,7 +11,7 @@ import {
   mirrorTopicTable,
   type Outcome,
   outcomeOf,
-} from '../../src/link/states/mirror-topic-state.ts'
+} from '../../src/link/state/records/mirror-topic-state.ts'
 import { code, type Page, table, yesNo } from './markdown.ts'
 
 /** Every event and what it is; the compiler sees to it that none is missing. */
@@ -54,7 +54,7 @@ export function mirrorStatesPage(): Page {
   return {
     name: 'mirror-states.md',
     title: 'Mirror topic states',
-    sources: ['src/link/states/mirror-topic-state.ts', 'src/link/states/mirror-topic-error.ts'],
+    sources: ['src/link/state/records/mirror-topic-state.ts', 'src/link/state/records/mirror-topic-error.ts'],
     body: [
       '`none` means an ordinary topic or no topic. An empty cell means that the action is rejected, with an error that lists the allowed actions.',
       table(['state', ...events.map(code)], states.map(stateRow)),

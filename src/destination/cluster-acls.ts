@@ -1,5 +1,5 @@
 /** The ACLs of this cluster for links: what is there, what they create and delete. */
-import type { AclBinding, AclRefusal, ClusterAcls } from '../link/ports.ts'
+import type { AclBinding, AclRefusal, ClusterAcls } from '../link/ports/index.ts'
 import type { AclCommands } from '../metadata/acl-commands.ts'
 import type { ApiError } from '../metadata/api-error.ts'
 import { lockstepNodes } from '../metadata/lockstep-nodes.ts'

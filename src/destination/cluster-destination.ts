@@ -16,7 +16,7 @@ import type {
   GroupOffset,
   MirrorLog,
   WriteFence,
-} from '../link/ports.ts'
+} from '../link/ports/index.ts'
 import { configLayers, effectiveTopicConfig } from '../metadata/config-resolution.ts'
 import type { Controller, CreatedTopic, ImageSubscriber, NewTopic } from '../metadata/controller-port.ts'
 import type { MetadataDelta } from '../metadata/metadata-delta.ts'

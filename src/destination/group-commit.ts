@@ -1,5 +1,5 @@
 /** What answers to a commit as nobody's member mean for links; shared by the ways in which the coordinators of both modes are asked. */
-import type { GroupCommit, GroupOffset } from '../link/ports.ts'
+import type { GroupCommit, GroupOffset } from '../link/ports/index.ts'
 import { isRefusal, missingRight } from '../metadata/missing-right.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
 

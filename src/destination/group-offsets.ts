@@ -2,7 +2,7 @@
 
 import type { GroupCoordinator } from '../coordinator/groups/group-coordinator.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
-import type { DestinationGroup, GroupCommit, GroupOffset } from '../link/ports.ts'
+import type { DestinationGroup, GroupCommit, GroupOffset } from '../link/ports/index.ts'
 import { type MetadataImage, topicByName } from '../metadata/metadata-image.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
 import { commitAsNobody } from './group-commit.ts'

@@ -2,7 +2,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Uuid } from '../core/uuid.ts'
-import type { WriteStatus } from '../link/ports.ts'
+import type { WriteStatus } from '../link/ports/index.ts'
 import { linkRetentionGate } from './link-retention-gate.ts'
 
 const mirror = (copied: readonly string[] | undefined): WriteStatus => ({

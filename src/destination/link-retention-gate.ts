@@ -1,6 +1,6 @@
 /** The node's RetentionGate, answered by the link engine: the log start of a mirror with synced retention follows its source. */
 import { retentionLimits } from '../core/retention-limits.ts'
-import type { WriteStatus } from '../link/ports.ts'
+import type { WriteStatus } from '../link/ports/index.ts'
 import type { TrueTopicConfigs } from '../metadata/config-resolution.ts'
 import type { RetentionGate } from '../replica/retention-gate.ts'
 

@@ -1,7 +1,7 @@
 /** What clients may do to a topic, by what the link engine says of it. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { WriteStatus } from '../link/ports.ts'
+import type { WriteStatus } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import type { ClientWrite } from '../replica/write-gate.ts'
 import { type AmongBrokers, linkWriteGate } from './link-write-gate.ts'

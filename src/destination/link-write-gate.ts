@@ -1,5 +1,5 @@
 /** The broker's WriteGate, answered by the link engine: mirrors are written by their link alone. */
-import type { WriteStatus } from '../link/ports.ts'
+import type { WriteStatus } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import type { ClientWrite, WriteGate, WriteRefusal } from '../replica/write-gate.ts'
 

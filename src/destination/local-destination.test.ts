@@ -9,7 +9,12 @@ import { randomUuid, ZERO_UUID } from '../core/uuid.ts'
 import { Engine } from '../link/engine.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../link/fakes/engine-world.ts'
 import { FakeSource } from '../link/fakes/fake-source.ts'
-import { MirrorLogConflict, NotLinkCoordinator, type SourceClusterFactory, type StateRecord } from '../link/ports.ts'
+import {
+  MirrorLogConflict,
+  NotLinkCoordinator,
+  type SourceClusterFactory,
+  type StateRecord,
+} from '../link/ports/index.ts'
 import { MemoryFileSystem } from '../log/fakes/memory-file-system.ts'
 import { linkWriteGate } from './link-write-gate.ts'
 import { LocalDestination } from './local-destination.ts'

@@ -2,7 +2,7 @@
 
 import { mapAll } from '../core/bounded-work.ts'
 import type { Uuid } from '../core/uuid.ts'
-import type { ReleaseOutlook, ReleaseRequest, WriteFence } from '../link/ports.ts'
+import type { ReleaseOutlook, ReleaseRequest, WriteFence } from '../link/ports/index.ts'
 import type { Controller } from '../metadata/controller-port.ts'
 
 export class LocalFence implements WriteFence {

@@ -2,10 +2,10 @@
 
 import type { ByteBudget } from '../core/byte-budget.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
-import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../link/ports.ts'
+import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../link/ports/index.ts'
 import { hasProducerState } from '../protocol/batches/reset-marker.ts'
 import { isAppendConflict } from '../replica/log-failure.ts'
-import { type MirrorContext, MirrorPartition } from '../replica/mirror-partition.ts'
+import { type MirrorContext, MirrorWriter } from '../replica/mirror-writer.ts'
 import type { Partition } from '../replica/partition.ts'
 import { PartitionUnavailable } from '../replica/partition-unavailable.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
@@ -14,7 +14,7 @@ import { isThinned } from './compaction-traces.ts'
 /** What is needed where others follow the partition, and lead it at times. */
 export interface LogReclaim {
   /** Makes the log end with what was mirrored; rejects where it cannot. */
-  reclaim(partition: Partition, mirror: MirrorPartition): Promise<void>
+  reclaim(partition: Partition, mirror: MirrorWriter): Promise<void>
   /** Resolves when this node leads the partition in a later epoch, in which nothing is appended yet. */
   beginEpoch(partition: Partition): Promise<void>
 }
@@ -25,7 +25,7 @@ export class LocalMirrorLog implements MirrorLog {
   readonly #reclaim: LogReclaim | undefined
   readonly #diskSlots: ByteBudget
   #partition: Partition
-  #mirror: MirrorPartition
+  #mirror: MirrorWriter
 
   /** `reclaim`: where others may lead the partition at times. */
   constructor(
@@ -37,7 +37,7 @@ export class LocalMirrorLog implements MirrorLog {
     this.#replicas = replicas
     this.#reclaim = reclaim
     this.#partition = partition
-    this.#mirror = new MirrorPartition(partition, replicas)
+    this.#mirror = new MirrorWriter(partition, replicas)
   }
 
   state(): MirrorLogState {
@@ -138,12 +138,12 @@ export class LocalMirrorLog implements MirrorLog {
   }
 
   /** A log that failed is opened again as another partition object; until then the old one says why it is out of service. */
-  #current(): { readonly partition: Partition; readonly mirror: MirrorPartition } {
+  #current(): { readonly partition: Partition; readonly mirror: MirrorWriter } {
     if (this.#partition.unavailable) {
       const partition = this.#lookup()
       if (partition) {
         this.#partition = partition
-        this.#mirror = new MirrorPartition(partition, this.#replicas)
+        this.#mirror = new MirrorWriter(partition, this.#replicas)
       }
     }
     return { partition: this.#partition, mirror: this.#mirror }

@@ -1,7 +1,7 @@
 /** How far a topic of Lockstep has been given to the link engine, batch by batch, wherever its bytes were read. Used by the logs of such topics. */
 import { type Clock, sleep } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
-import type { StateRecord } from '../link/ports.ts'
+import type { StateRecord } from '../link/ports/index.ts'
 import { type BatchHeader, isControl } from '../protocol/batches/batch-header.ts'
 import { batchesIn } from '../protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../protocol/batches/records-of.ts'

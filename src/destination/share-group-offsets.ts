@@ -1,6 +1,6 @@
 /** Start offsets of this cluster's share groups for links: read and set as an administrator does. */
 import type { GroupCoordinator } from '../coordinator/groups/group-coordinator.ts'
-import type { Destination, DestinationGroup, GroupCommit, GroupOffset } from '../link/ports.ts'
+import type { Destination, DestinationGroup, GroupCommit, GroupOffset } from '../link/ports/index.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
 import { listGroupIds } from './group-offsets.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Clock } from '../core/clock.ts'
 import { SerialQueue } from '../core/serial-queue.ts'
-import { NotLinkCoordinator, type StateLog, type StateRecord } from '../link/ports.ts'
+import { NotLinkCoordinator, type StateLog, type StateRecord } from '../link/ports/index.ts'
 import type { Controller } from '../metadata/controller-port.ts'
 import { topicByName } from '../metadata/metadata-image.ts'
 import { ErrorCode } from '../protocol/errors.ts'

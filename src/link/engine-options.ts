@@ -2,9 +2,8 @@
 import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
-import type { Peers } from './peer-ports.ts'
-import type { Destination, SecretBox, SourceClusterFactory, StateLog } from './ports.ts'
-import type { TailExports } from './restore/tail-export-port.ts'
+import type { ClusterNodes } from './api/node-api.ts'
+import type { Destination, SecretBox, SourceClusterFactory, StateLog, TailExports } from './ports/index.ts'
 
 export interface EngineOptions {
   readonly stateLog: StateLog
@@ -12,7 +11,7 @@ export interface EngineOptions {
   readonly statusLog?: StateLog
   readonly destination: Destination
   /** Absent where there are no other nodes. */
-  readonly peers?: Peers
+  readonly nodes?: ClusterNodes
   readonly sources: SourceClusterFactory
   /** Without it links cannot have secrets. */
   readonly secrets?: SecretBox

@@ -1,50 +1,50 @@
 /** The link engine: replays the state topic, carries out operations and answers questions. Made by the composition root, used by REST. */
 
-import { LinkConfigs } from './configs/link-configs.ts'
-import { MirrorTopicConfigs } from './configs/mirror-topic-configs.ts'
-import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './coordination/cluster-key.ts'
-import { coordinatorOnly } from './coordination/coordinator-only.ts'
-import { Coordinatorship } from './coordination/coordinatorship.ts'
-import { KeyedQueues } from './coordination/keyed-queues.ts'
-import { LinkChanges } from './coordination/link-changes.ts'
-import { MirrorChanges, type MirrorId } from './coordination/mirror-changes.ts'
-import { StateJournal } from './coordination/state-journal.ts'
-import { Cutovers } from './cutover/cutovers.ts'
-import type * as api from './engine-api.ts'
+import type * as api from './api/engine-api.ts'
+import { linkError } from './api/errors.ts'
+import { LinkConfigs } from './config/link-configs.ts'
 import type { EngineOptions } from './engine-options.ts'
-import { linkError } from './errors.ts'
-import { LinkEvents } from './events/link-events.ts'
-import { MirrorFences } from './fence/mirror-fences.ts'
-import { IncidentCounts } from './mirror/incident-counts.ts'
-import { PeerNodes } from './nodes/peer-nodes.ts'
-import { PeerService } from './nodes/peer-service.ts'
+import { OtherNodes } from './mirror/other-nodes.ts'
+import { IncidentCounts } from './mirror/partition/incident-counts.ts'
 import { acceptProposal } from './operations/accept-proposal.ts'
-import { adoptGroup } from './operations/adopt-group.ts'
-import { adoptPeerId } from './operations/adopt-peer-id.ts'
-import { alterLinkConfigs } from './operations/alter-link-configs.ts'
-import { alterMirrors } from './operations/alter-mirrors.ts'
-import { checkGroupOffsets } from './operations/check-group-offsets.ts'
-import { preflightLink } from './operations/check-link.ts'
-import { createDiscoveredMirror } from './operations/create-discovered-mirror.ts'
-import { type CreateLinkOptions, createLink } from './operations/create-link.ts'
-import { createMirror } from './operations/create-mirror.ts'
-import { deleteLink } from './operations/delete-link.ts'
-import { checkDefinition, definitionOf } from './operations/link-definition.ts'
-import { type OperationContext, requireLink } from './operations/operation-context.ts'
-import { resetSecretKey } from './operations/reset-secret-key.ts'
-import { runTask } from './operations/run-task.ts'
-import { sourceTopics } from './operations/source-topics.ts'
-import { NotLinkCoordinator, type StateRecord, type WriteStatus } from './ports.ts'
-import { DesiredState } from './replay/desired-state.ts'
-import { Reconciler } from './runtime/reconciler.ts'
-import { decodeStateRecord } from './state-records/record-codec.ts'
-import { KnownChains } from './status/known-chains.ts'
-import { StatusPublisher } from './status/status-publisher.ts'
-import { Verifications } from './verification/verifications.ts'
+import { Cutovers } from './operations/cutover/cutovers.ts'
+import { adoptGroup } from './operations/links/adopt-group.ts'
+import { adoptPeerId } from './operations/links/adopt-peer-id.ts'
+import { alterLinkConfigs } from './operations/links/alter-link-configs.ts'
+import { preflightLink } from './operations/links/check-link.ts'
+import { type CreateLinkOptions, createLink } from './operations/links/create-link.ts'
+import { deleteLink } from './operations/links/delete-link.ts'
+import { checkDefinition, definitionOf } from './operations/links/link-definition.ts'
+import { resetSecretKey } from './operations/links/reset-secret-key.ts'
+import { runTask } from './operations/links/run-task.ts'
+import { sourceTopics } from './operations/links/source-topics.ts'
+import { MirrorFences } from './operations/mirror-fences.ts'
+import { alterMirrors } from './operations/mirrors/alter-mirrors.ts'
+import { createDiscoveredMirror } from './operations/mirrors/create-discovered-mirror.ts'
+import { createMirror } from './operations/mirrors/create-mirror.ts'
+import { Reconciler } from './operations/reconciler.ts'
+import { checkGroupOffsets } from './operations/stop/check-group-offsets.ts'
+import { Verifications } from './operations/verification/verifications.ts'
+import { NotLinkCoordinator, type StateRecord, type WriteStatus } from './ports/index.ts'
+import { KnownChains } from './remote/status/known-chains.ts'
+import { StatusPublisher } from './remote/status/status-publisher.ts'
+import { NodeService } from './runtime/node-service.ts'
+import { type OperationContext, requireLink } from './runtime/operation-context.ts'
+import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './state/cluster-key.ts'
+import { coordinatorOnly } from './state/coordinator-only.ts'
+import { Coordinatorship } from './state/coordinatorship.ts'
+import { DesiredState } from './state/desired-state.ts'
+import { KeyedQueues } from './state/keyed-queues.ts'
+import { LinkChanges } from './state/link-changes.ts'
+import { MirrorChanges, type MirrorId } from './state/mirror-changes.ts'
+import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
+import { decodeStateRecord } from './state/records/record-codec.ts'
+import { StateJournal } from './state/state-journal.ts'
 import { ownedAclViews } from './views/acl-view.ts'
 import { groupOffsetViews } from './views/group-view.ts'
 import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
+import { LinkEvents } from './views/link-events.ts'
 import { linkView } from './views/link-view.ts'
 import { historyView, mirrorView, mirrorViews } from './views/mirror-view.ts'
 import { writeStatus } from './views/write-status.ts'
@@ -63,7 +63,7 @@ export class Engine implements api.LinkEngine {
   readonly #publisher: StatusPublisher | undefined
   readonly fences: MirrorFences
   /** For the link coordinator on another node. */
-  readonly peerService: PeerService
+  readonly nodeService: NodeService
   readonly #coordinatorship: Coordinatorship
   #unsubscribe: (() => void) | undefined
 
@@ -95,7 +95,7 @@ export class Engine implements api.LinkEngine {
       reconcile: () => this.#reconciler.run(),
       reverseTransactionWaitMs: options.reverseTransactionWaitMs ?? 60_000,
       coordinates: () => this.ready,
-      peers: new PeerNodes({ ...options, position: () => stateLog.leadership?.position ?? 0 }),
+      nodes: new OtherNodes({ ...options, position: () => stateLog.leadership?.position ?? 0 }),
       undisturbed: () => this.#coordinatorship.undisturbed(),
       published: async () => await this.#publisher?.published(),
     }
@@ -105,7 +105,7 @@ export class Engine implements api.LinkEngine {
     this.events = new LinkEvents(this.#context)
     this.lagHistory = new LagHistory(this.#context)
     this.fences = new MirrorFences(this.#context, () => this.#coordinatorship.isReplayed)
-    this.peerService = new PeerService({ context: this.#context, leadership: stateLog.leadership })
+    this.nodeService = new NodeService({ context: this.#context, leadership: stateLog.leadership })
     this.#publisher = statusLog && new StatusPublisher({ ...this.#context, log: statusLog })
     this.#coordinatorship = new Coordinatorship({
       ...this.#context,
@@ -129,13 +129,13 @@ export class Engine implements api.LinkEngine {
 
   /** Stops fetching and waits for everything that was begun. */
   async stop(): Promise<void> {
-    this.#o.peers?.close()
+    this.#o.nodes?.close()
     await this.#coordinatorship.stop()
     this.#unsubscribe?.()
     this.events.stop()
     this.lagHistory.stop()
-    this.peerService.stop()
-    await this.#context.peers.reports.stop()
+    this.nodeService.stop()
+    await this.#context.nodes.reports.stop()
     this.cutovers.stop()
     await this.verifications.stop()
     await this.fences.stop()
@@ -326,7 +326,7 @@ export class Engine implements api.LinkEngine {
   #began(): void {
     void this.#reconciler.run()
     this.#publisher?.start()
-    this.#context.peers.reports.start()
+    this.#context.nodes.reports.start()
     this.events.start()
     this.lagHistory.start()
     this.fences.start()
@@ -336,7 +336,7 @@ export class Engine implements api.LinkEngine {
   #ended(): void {
     this.#publisher?.pause()
     this.lagHistory.stop()
-    void this.#context.peers.reports.stop()
+    void this.#context.nodes.reports.stop()
     this.cutovers.stop()
     void this.verifications.stop()
     void this.fences.stop()

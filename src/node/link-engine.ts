@@ -20,7 +20,7 @@ const IDLE_FRAME_BYTES_MAX = 64 * 1024 * 1024
 
 /** To be started when its logs are open and clients can be answered. */
 export async function linkEngine(
-  of: Pick<EngineOptions, 'stateLog' | 'statusLog' | 'destination' | 'peers'> & {
+  of: Pick<EngineOptions, 'stateLog' | 'statusLog' | 'destination' | 'nodes'> & {
     readonly settings: NodeSettings
     readonly controller: Pick<Controller, 'image'>
     readonly observe: NonNullable<KafkaSourceOptions['observe']>
@@ -41,7 +41,7 @@ export async function linkEngine(
     ...shared,
     frames: new FrameBuffers({ idleBytesMax: IDLE_FRAME_BYTES_MAX, clock }),
     clusterId: () => of.destination.clusterId,
-    nodes: () => (of.peers ? restAddresses(controller.image) : []),
+    nodes: () => (of.nodes ? restAddresses(controller.image) : []),
     ownBrokers: (name, protocol) => listenerAddresses(controller.image, settings.listeners.listen, { name, protocol }),
   })
   const engine = new Engine({

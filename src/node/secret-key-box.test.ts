@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { SecretBoxError } from '../link/ports.ts'
+import { SecretBoxError } from '../link/ports/index.ts'
 import { openSecretKeyBox, SecretKeyBox } from './secret-key-box.ts'
 
 test('what was sealed is opened, by its key, for its property, unchanged', () => {

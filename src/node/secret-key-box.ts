@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../core/errors.ts'
 import { readUserTextSync } from '../core/user-file.ts'
-import { type SecretBox, SecretBoxError, sealedParts, sealedText } from '../link/ports.ts'
+import { type SecretBox, SecretBoxError, sealedParts, sealedText } from '../link/ports/index.ts'
 
 const KEY_BYTES = 32
 const VECTOR_BYTES = 12

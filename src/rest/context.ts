@@ -9,7 +9,7 @@ import type {
   RawServerDefault,
 } from 'fastify'
 import type { Logger } from '../core/logger.ts'
-import type { LinkEngine } from '../link/engine-api.ts'
+import type { LinkEngine } from '../link/api/engine-api.ts'
 import type { AclAdmin, ClusterAdmin, GroupAdmin, NodeList } from './cluster-ports.ts'
 import { restError } from './errors.ts'
 import { clientOf } from './login.ts'
@@ -21,9 +21,9 @@ import {
   type Login,
   type MetricsSource,
   type Need,
+  type NodeCallHandler,
   noLogin,
   type PageFiles,
-  type PeerCallHandler,
   type TunnelEndpoint,
 } from './ports.ts'
 
@@ -48,7 +48,7 @@ export interface RestContext {
   /** Where there may be other nodes. */
   readonly forwarding?: Forwarding
   /** What those may ask of this one. */
-  readonly peerCalls?: PeerCallHandler
+  readonly nodeCalls?: NodeCallHandler
   /** The INBOUND links by name. */
   readonly tunnels?: ReadonlyMap<string, TunnelEndpoint>
   readonly access: AccessCheck

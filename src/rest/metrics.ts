@@ -7,7 +7,7 @@ import type {
   MirrorLagView,
   MirrorStatus,
   MirrorView,
-} from '../link/engine-api.ts'
+} from '../link/api/engine-api.ts'
 
 /** One metric family. */
 export interface MetricRow {

@@ -118,9 +118,9 @@ export interface ForwardedRequest {
 }
 
 /** Where nodes of one cluster call each other. */
-export const peerCallPath = (call: string): string => `/lockstep/v1/peer-calls/${call}`
+export const nodeCallPath = (call: string): string => `/lockstep/v1/peer-calls/${call}`
 
-export interface PeerCallHandler {
+export interface NodeCallHandler {
   /** The answer of a call, an object for JSON; `nodeId`: the node that it is from. Does not reject. */
   answer(call: string, body: unknown, nodeId: number): Promise<object>
 }

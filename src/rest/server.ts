@@ -26,10 +26,10 @@ import { linkDefinitionRoutes } from './routes/link-definition.ts'
 import { linkPreflightRoutes } from './routes/link-preflight.ts'
 import { linkRoutes } from './routes/links.ts'
 import { mirrorRoutes } from './routes/mirrors.ts'
+import { nodeCallRoutes } from './routes/node-calls.ts'
 import { nodeRoutes } from './routes/nodes.ts'
 import { PAGE_HEADER, pageRoutes } from './routes/page.ts'
 import { partitionRoutes } from './routes/partitions.ts'
-import { peerCallRoutes } from './routes/peer-calls.ts'
 import { placementRoutes } from './routes/placement.ts'
 import { secretKeyRoutes } from './routes/secret-key.ts'
 import { sourceTopicRoutes } from './routes/source-topics.ts'
@@ -122,6 +122,6 @@ export function restRoutes(routes: RestApp, context: RestContext): void {
   sourceTopicRoutes(routes, context)
   healthRoutes(routes, context)
   pageRoutes(routes, context)
-  peerCallRoutes(routes, context)
+  nodeCallRoutes(routes, context)
   tunnelRoutes(routes, context)
 }

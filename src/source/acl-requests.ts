@@ -1,5 +1,5 @@
 /** Reads the ACLs of a source cluster. */
-import type { ClusterAcls } from '../link/ports.ts'
+import type { ClusterAcls } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'
 import type { BrokerPool } from './broker-pool.ts'

@@ -1,6 +1,6 @@
 /** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets and SCRAM users. */
 import { offsetFromWire } from '../core/offset.ts'
-import { type AclBinding, type SourceAdmin, SourceError } from '../link/ports.ts'
+import { type AclBinding, type SourceAdmin, SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { ListOffsetsApi } from '../protocol/messages/02-list-offsets.ts'
 import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'

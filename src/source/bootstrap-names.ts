@@ -2,7 +2,7 @@
 import { lookup, lookupService } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { messageOf } from '../core/errors.ts'
-import type { SourceConnectionSettings } from '../link/ports.ts'
+import type { SourceConnectionSettings } from '../link/ports/index.ts'
 import { ConnectionError } from '../network/connection-error.ts'
 import type { DnsLookup } from '../network/dial.ts'
 import { type HostPort, parseHostPort } from './bootstrap-servers.ts'

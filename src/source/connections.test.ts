@@ -1,7 +1,7 @@
 /** What properties of the connection do, and what probes and surveys of a source find. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SourceError } from '../link/ports.ts'
+import { SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { ConnectTimeouts } from './connect-timeouts.ts'
 import { during, failure } from './fakes/answers.ts'

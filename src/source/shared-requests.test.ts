@@ -1,7 +1,7 @@
 /** The number of requests to a source does not grow with the number of topics that are read concurrently. */
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { SourceCluster } from '../link/ports.ts'
+import type { SourceCluster } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { during, failure } from './fakes/answers.ts'
 import { ENTRY_BYTES } from './fakes/fake-fetch.ts'

@@ -1,7 +1,7 @@
 /** The questions that a source cluster answers, against a fake cluster. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SourceError } from '../link/ports.ts'
+import { SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { during, failure } from './fakes/answers.ts'
 import { entriesOf } from './fakes/fake-fetch.ts'

@@ -22,7 +22,7 @@ import {
   type SourceTopic,
   type SourceTopicConfig,
   type SourceTransaction,
-} from '../link/ports.ts'
+} from '../link/ports/index.ts'
 import { FrameBuffers } from '../network/frame-buffers.ts'
 import { describeAcls } from './acl-requests.ts'
 import { sourceAdmin } from './admin-requests.ts'

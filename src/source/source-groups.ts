@@ -17,7 +17,7 @@ import {
   perBroker,
 } from '../client/shared-requests.ts'
 import { abortable } from '../core/abort.ts'
-import type { GroupOffset, SourceError, SourceGroup, SourceGroupOffsets } from '../link/ports.ts'
+import type { GroupOffset, SourceError, SourceGroup, SourceGroupOffsets } from '../link/ports/index.ts'
 import { DescribeShareGroupOffsetsApi } from '../protocol/messages/90-describe-share-group-offsets.ts'
 import type { BrokerPool } from './broker-pool.ts'
 import { sourceErrorOf } from './source-error-of.ts'

@@ -6,7 +6,13 @@ import { Backoff } from '../core/backoff.ts'
 import type { Batcher } from '../core/batcher.ts'
 import type { Clock } from '../core/clock.ts'
 import type { Random } from '../core/random.ts'
-import { type EpochEnd, type OffsetSpec, SourceError, type SourcePartition, type SourceTopic } from '../link/ports.ts'
+import {
+  type EpochEnd,
+  type OffsetSpec,
+  SourceError,
+  type SourcePartition,
+  type SourceTopic,
+} from '../link/ports/index.ts'
 import { sourceErrorOf } from './source-error-of.ts'
 import { partitionOf } from './topic-directory.ts'
 

@@ -5,7 +5,7 @@ import {
   type SourceSurvey,
   type SurveyedAddress,
   type SurveyedTopics,
-} from '../link/ports.ts'
+} from '../link/ports/index.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { apiOf } from '../protocol/api-registry.ts'
 import { DescribeConfigsApi } from '../protocol/messages/32-describe-configs.ts'

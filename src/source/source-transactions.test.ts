@@ -2,7 +2,7 @@
 import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Connections } from '../client/shared-requests.ts'
-import { SourceError, type SourceTopic } from '../link/ports.ts'
+import { SourceError, type SourceTopic } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { SourceTransactions } from './source-transactions.ts'
 

@@ -3,7 +3,7 @@ import { Backoff } from '../core/backoff.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import type { Random } from '../core/random.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
-import type { SourceError, SourcePartition, SourceTopic } from '../link/ports.ts'
+import type { SourceError, SourcePartition, SourceTopic } from '../link/ports/index.ts'
 import type { MetadataResult, TopicResult } from './metadata-request.ts'
 import { sourceErrorOf } from './source-error-of.ts'
 

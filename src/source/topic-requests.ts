@@ -1,8 +1,8 @@
 /** Requests about a source cluster, its topics and their configs, which any broker serves. */
 import { describeConfigs, type TopicConfigResults } from '../client/cluster-requests.ts'
 import { mergingNames, type NamesCall } from '../client/shared-requests.ts'
-import type { SourceBroker, SourceClusterFacts, SourceTopic, SourceTopicConfig } from '../link/ports.ts'
-import { SourceError } from '../link/ports.ts'
+import type { SourceBroker, SourceClusterFacts, SourceTopic, SourceTopicConfig } from '../link/ports/index.ts'
+import { SourceError } from '../link/ports/index.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'

@@ -3,7 +3,7 @@ import type { WebSocket } from 'ws'
 import type { Clock } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
 import type { Logger } from '../core/logger.ts'
-import { SourceError } from '../link/ports.ts'
+import { SourceError } from '../link/ports/index.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import {
   ControlChannel,

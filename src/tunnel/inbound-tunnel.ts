@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream'
 import { createWebSocketStream, type WebSocket } from 'ws'
 import type { Clock } from '../core/clock.ts'
 import { printableLine } from '../core/property-origins.ts'
-import { INBOUND_BOOTSTRAP, SourceError, type TunnelOwner } from '../link/ports.ts'
+import { INBOUND_BOOTSTRAP, SourceError, type TunnelOwner } from '../link/ports/index.ts'
 import type { DialOptions } from '../network/dial.ts'
 import { ControlChannel, type SourceStatus, ToDestination, type ToSource } from './control-channel.ts'
 

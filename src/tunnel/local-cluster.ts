@@ -1,5 +1,5 @@
 /** The source cluster as a source-side node reaches it, with the link's `local.*` properties. */
-import { type OutboundSettings, SourceError } from '../link/ports.ts'
+import { type OutboundSettings, SourceError } from '../link/ports/index.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { BrokerPool, type BrokerPoolOptions } from '../source/broker-pool.ts'
 import { fetchMetadata } from '../source/metadata-request.ts'

@@ -8,7 +8,7 @@ import {
   type TunnelOwner,
   type TunnelSettings,
   type Tunnels,
-} from '../link/ports.ts'
+} from '../link/ports/index.ts'
 import type { Dial } from '../network/dial.ts'
 import { type InboundEnvironment, InboundTunnel } from './inbound-tunnel.ts'
 import type { LocalEnvironment } from './local-cluster.ts'

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events'
 import { Backoff } from '../core/backoff.ts'
 import { sleep } from '../core/clock.ts'
-import { type OutboundSettings, SourceError, type Tunnel, type TunnelOwner } from '../link/ports.ts'
+import { type OutboundSettings, SourceError, type Tunnel, type TunnelOwner } from '../link/ports/index.ts'
 import { SourceSecurity } from '../source/security/source-security.ts'
 import { mostTelling, sourceErrorOf } from '../source/source-error-of.ts'
 import type { DestinationStatus } from './control-channel.ts'

@@ -9,7 +9,7 @@ import { test } from 'node:test'
 import { parseAllDocuments } from 'yaml'
 import { RUN_NODES } from '../../src/bin/node-commands.ts'
 import { readLinksFiles } from '../../src/cli/commands/apply/links-file.ts'
-import { translateProperties } from '../../src/link/configs/client-properties.ts'
+import { translateProperties } from '../../src/link/config/client-properties.ts'
 import { type NodeSettings, parseSettings, readPropertiesFile } from '../../src/node/settings.ts'
 import { version } from '../../src/node/version.ts'
 

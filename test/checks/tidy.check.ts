@@ -2,6 +2,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { readSourceTree } from './source-tree.ts'
 
@@ -18,10 +19,10 @@ const LAYERS: Record<string, readonly string[]> = {
   coordinator: ['core', 'protocol', 'replica', 'metadata'],
   broker: ['core', 'protocol', 'network', 'log', 'metadata', 'replica', 'controller', 'coordinator'],
   link: ['core', 'protocol/schema', 'protocol/errors.ts', 'protocol/batches'],
-  source: ['core', 'protocol', 'network', 'client', 'link/ports.ts'],
-  destination: ['core', 'protocol', 'network', 'client', 'metadata', 'replica', 'coordinator', 'link/ports.ts'],
-  tunnel: ['core', 'protocol', 'network', 'source', 'link/ports.ts'],
-  rest: ['core', 'link/index.ts', 'link/engine-api.ts'],
+  source: ['core', 'protocol', 'network', 'client', 'link/ports/index.ts'],
+  destination: ['core', 'protocol', 'network', 'client', 'metadata', 'replica', 'coordinator', 'link/ports/index.ts'],
+  tunnel: ['core', 'protocol', 'network', 'source', 'link/ports/index.ts'],
+  rest: ['core', 'link/index.ts', 'link/api/engine-api.ts'],
   admin: ['core/mirror-actions.ts', 'rest/schemas'],
   cli: ['core', 'admin', 'protocol/batches', 'rest/schemas'],
   page: ['core/mirror-actions.ts', 'rest/schemas'],
@@ -44,6 +45,31 @@ const LAYERS: Record<string, readonly string[]> = {
   ],
   bin: ['core', 'node', 'cli', 'admin'],
 }
+
+/** The folders of src/link, one layer per row. A folder may import only those before it, and that includes types. */
+const LINK_FOLDERS = [
+  ['ports'],
+  ['api'],
+  ['config'],
+  ['state/records', 'state'],
+  ['mirror/partition', 'mirror/gaps', 'mirror'],
+  ['remote/status', 'remote/topics', 'remote/checks'],
+  ['tasks', 'tasks/acls', 'tasks/groups', 'tasks/topics', 'tasks/promotion', 'tasks/reversal'],
+  ['runtime'],
+  ['views'],
+  [
+    'operations/stop',
+    'operations/restore',
+    'operations/mirrors',
+    'operations/links',
+    'operations/verification',
+    'operations/cutover',
+    'operations',
+  ],
+  ['.'],
+]
+  .flat()
+  .map(folder => join('src/link', folder))
 
 const FORBIDDEN_NAMES = /(^|[/-])(utils?|helpers?|common|misc|types|manager)([.-]|\/|$)/
 /** Test doubles may be used by tests of other folders. */
@@ -68,16 +94,28 @@ test('each folder imports only what the layer table allows', () => {
   deepStrictEqual(refused, [])
 })
 
+test('the folders of the link engine import only downwards', () => {
+  const rankOf = (path: string) => LINK_FOLDERS.indexOf(dirname(path))
+  const refused = product
+    .filter(({ path }) => path.startsWith('src/link/') && !TEST_ONLY.test(path))
+    .flatMap(({ path, localImports }) =>
+      rankOf(path) < 0
+        ? `${path}: its folder is not in LINK_FOLDERS`
+        : localImports.filter(target => rankOf(target) > rankOf(path)).map(target => `${path} imports ${target}`),
+    )
+  deepStrictEqual(refused, [])
+})
+
 test('there are no import cycles', () => {
   deepStrictEqual(importCycles(new Map(tree.map(file => [file.path, file.localImports]))), [])
 })
 
-test('only link/index.ts is a barrel', () => {
+test('only the entry points of the link engine are barrels', () => {
   deepStrictEqual(
     product
       .filter(file => file.exportsEverything)
       .map(file => file.path)
-      .filter(path => path !== 'src/link/index.ts'),
+      .filter(path => path !== 'src/link/index.ts' && path !== 'src/link/ports/index.ts'),
     [],
   )
 })

@@ -1,7 +1,7 @@
 /** A mirror partition that only keeps what it gets, checking every batch: the suites read real clusters into it. */
 import { strictEqual } from 'node:assert/strict'
 import type { Uuid } from '../../src/core/uuid.ts'
-import type { FetchedBatches, FetchPosition, FetchSink, FetchTrouble } from '../../src/link/ports.ts'
+import type { FetchedBatches, FetchPosition, FetchSink, FetchTrouble } from '../../src/link/ports/index.ts'
 import { batchesIn } from '../../src/protocol/batches/batch-iteration.ts'
 import { verifyBatch } from '../../src/protocol/batches/verify-batch.ts'
 

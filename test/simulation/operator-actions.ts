@@ -1,5 +1,5 @@
 /** What operators ask our node for in the simulation: links, mirrors, verbs, properties. Answers are not waited for. */
-import type { MirrorVerb } from '../../src/link/engine-api.ts'
+import type { MirrorVerb } from '../../src/link/api/engine-api.ts'
 import { linkRequest, mirrorRequest } from '../../src/link/fakes/engine-world.ts'
 import type { Action } from './action.ts'
 import { type LinkName, linkOf, sourceTopicNames, topicNames } from './link-names.ts'

@@ -1,6 +1,6 @@
 /** What our node has acknowledged, and what must therefore hold from then on, whatever is killed. Kept by the actions, read by the checks. */
 import type { Uuid } from '../../src/core/uuid.ts'
-import type { MirrorVerb } from '../../src/link/engine-api.ts'
+import type { MirrorVerb } from '../../src/link/api/engine-api.ts'
 import type { LinkName } from './link-names.ts'
 
 /** An acknowledged result of the last verb on a mirror; forgotten when the next one is asked for. */

@@ -1,8 +1,8 @@
 /** Does a reader of `__lockstep_status` know what the state says? Asked by the checks when everything has healed. */
-import type { StateRecord } from '../../src/link/ports.ts'
-import type { DesiredState } from '../../src/link/replay/desired-state.ts'
-import { decodeStatusRecord } from '../../src/link/status/status-codec.ts'
-import { StatusContents } from '../../src/link/status/status-contents.ts'
+import type { StateRecord } from '../../src/link/ports/index.ts'
+import { decodeStatusRecord } from '../../src/link/remote/status/status-codec.ts'
+import { StatusContents } from '../../src/link/remote/status/status-contents.ts'
+import type { DesiredState } from '../../src/link/state/desired-state.ts'
 
 /** The first difference; undefined = there is none. */
 export function publishedDifference(records: readonly StateRecord[], state: DesiredState): string | undefined {

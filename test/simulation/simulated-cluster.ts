@@ -1,10 +1,10 @@
 /** This cluster in the simulation: knows who wrote an offset, an ACL or a config, and judges every write of a sync when it happens. */
 import type { Uuid } from '../../src/core/uuid.ts'
-import { aclText } from '../../src/link/acls/acl-names.ts'
 import type { CrashingProcess } from '../../src/link/fakes/crashing-process.ts'
 import { FakeCluster } from '../../src/link/fakes/fake-cluster.ts'
-import { placeText } from '../../src/link/groups/plan-group.ts'
-import type { AclBinding, Destination, GroupCommit, GroupOffset } from '../../src/link/ports.ts'
+import { aclText } from '../../src/link/ports/acl-names.ts'
+import type { AclBinding, Destination, GroupCommit, GroupOffset } from '../../src/link/ports/index.ts'
+import { placeText } from '../../src/link/tasks/groups/plan-group.ts'
 import type { Witness } from './witness.ts'
 
 /** No filter of a link includes it. */

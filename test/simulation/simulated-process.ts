@@ -3,7 +3,7 @@ import type { Clock, ManualClock, Timer } from '../../src/core/clock.ts'
 import { sleep } from '../../src/core/clock.ts'
 import type { Random } from '../../src/core/random.ts'
 import { CrashingProcess } from '../../src/link/fakes/crashing-process.ts'
-import { NotLinkCoordinator } from '../../src/link/ports.ts'
+import { NotLinkCoordinator } from '../../src/link/ports/index.ts'
 
 /** What is wrong with our own disks at the moment; rates are per effect. */
 export interface LocalFaults {

@@ -7,7 +7,7 @@ import {
   type SourceSurvey,
   type SourceTopic,
   type SourceTopicConfig,
-} from '../../src/link/ports.ts'
+} from '../../src/link/ports/index.ts'
 import { type NetworkFaults, SimulatedFetch } from './simulated-fetch.ts'
 import type { SimulatedProcess } from './simulated-process.ts'
 import type { SourceLog } from './source-log.ts'

@@ -1,10 +1,11 @@
 /** What must hold of syncs and verbs once everything has healed and had time; asked by the checks. */
-import { aclText } from '../../src/link/acls/acl-names.ts'
-import { LinkConfigs } from '../../src/link/configs/link-configs.ts'
-import { copiedTopicConfigs } from '../../src/link/configs/topic-rules.ts'
-import type { DesiredState } from '../../src/link/replay/desired-state.ts'
-import type { LinkRecord } from '../../src/link/state-records/link-record.ts'
-import type { MirrorRecord } from '../../src/link/state-records/mirror-record.ts'
+
+import { LinkConfigs } from '../../src/link/config/link-configs.ts'
+import { copiedTopicConfigs } from '../../src/link/config/topic-rules.ts'
+import { aclText } from '../../src/link/ports/acl-names.ts'
+import type { DesiredState } from '../../src/link/state/desired-state.ts'
+import type { LinkRecord } from '../../src/link/state/records/link-record.ts'
+import type { MirrorRecord } from '../../src/link/state/records/mirror-record.ts'
 import { excludedTopic } from './link-names.ts'
 import { excludedGroup } from './simulated-cluster.ts'
 import { sourceDefaults } from './simulated-source.ts'

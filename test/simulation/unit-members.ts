@@ -1,5 +1,5 @@
 /** Expands the `together` field of a mirror record to topic names. */
-import { isUnitId, type MirrorRecord } from '../../src/link/state-records/mirror-record.ts'
+import { isUnitId, type MirrorRecord } from '../../src/link/state/records/mirror-record.ts'
 
 export const unitMembers = (mirrors: readonly MirrorRecord[], together: readonly string[]): string[] =>
   together.flatMap(entry =>

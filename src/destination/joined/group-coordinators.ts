@@ -6,7 +6,7 @@ import { Backoff } from '../../core/backoff.ts'
 import type { Batcher } from '../../core/batcher.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Random } from '../../core/random.ts'
-import { NotLinkCoordinator } from '../../link/ports.ts'
+import { NotLinkCoordinator } from '../../link/ports/index.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 

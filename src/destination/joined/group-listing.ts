@@ -1,7 +1,7 @@
 /** All groups of a joined cluster that have offsets, asked of every broker that may coordinate some; the joined destination asks. */
 import { listGroups } from '../../client/group-requests.ts'
 import type { Connections } from '../../client/shared-requests.ts'
-import { commitsOffsets, isShareGroup } from '../../link/ports.ts'
+import { commitsOffsets, isShareGroup } from '../../link/ports/index.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 

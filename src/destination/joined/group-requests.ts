@@ -11,7 +11,12 @@ import {
   shareGroupHasMembers,
 } from '../../client/group-requests.ts'
 import { type BrokerCall, type Connection, type Connections, perBroker } from '../../client/shared-requests.ts'
-import { type DestinationGroup, type GroupCommit, type GroupOffset, NotLinkCoordinator } from '../../link/ports.ts'
+import {
+  type DestinationGroup,
+  type GroupCommit,
+  type GroupOffset,
+  NotLinkCoordinator,
+} from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { OffsetCommitApi } from '../../protocol/messages/08-offset-commit.ts'
 import { AlterShareGroupOffsetsApi } from '../../protocol/messages/91-alter-share-group-offsets.ts'

@@ -47,8 +47,8 @@ function scene(options: { nodes: number[] }) {
     }),
     barrier: { raiseAbove: unused, mayBeInUse: unused },
     reclaim: { reclaim: unused, beginEpoch: unused },
-    peerLogs: { call: unused },
-    questions: {
+    nodeLogs: { call: unused },
+    client: {
       ...{ highWatermark: unused, logStart: unused, producerStates: unused, abortTransaction: unused },
       ...{ readBatches: unused, logEnd: unused, topicConfig: unused },
     },

@@ -15,7 +15,7 @@ import type {
   GroupOffset,
   MirrorLog,
   WriteFence,
-} from '../../link/ports.ts'
+} from '../../link/ports/index.ts'
 import type { NewTopic } from '../../metadata/controller-port.ts'
 import { isJavaBroker, isLockstepNode, lockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { TopicImage } from '../../metadata/metadata-image.ts'
@@ -30,20 +30,20 @@ import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { type Assignments, ClusterDestination, type ClusterDestinationOptions } from '../cluster-destination.ts'
 import type { LogReclaim } from '../mirror-log.ts'
-import { DistantLog, type DistantLogOptions } from './distant-log.ts'
 import { type ListedKind, listGroupIds } from './group-listing.ts'
 import type { GroupRequests } from './group-requests.ts'
 import type { JoinedFence } from './joined-fence.ts'
-import type { PeerLogs } from './peer-logs.ts'
-import { PeerMirrorLog } from './peer-mirror-log.ts'
+import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
+import type { NodeLogs } from './node-logs.ts'
+import { OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
 import type { TransactionAborts } from './transaction-aborts.ts'
 
 export interface JoinedDestinationOptions extends ClusterDestinationOptions {
   readonly fence: WriteFence & Pick<JoinedFence, 'configsOf' | 'guard' | 'unguard'>
   readonly reclaim: LogReclaim
-  readonly questions: DistantLogOptions['questions']
-  readonly peerLogs: Pick<PeerLogs, 'call'>
+  readonly client: KafkaBrokerLogOptions['client']
+  readonly nodeLogs: Pick<NodeLogs, 'call'>
   readonly barrier: Pick<ProducerIdBarrier, 'raiseAbove' | 'mayBeInUse'>
   readonly transactions: Pick<TransactionAborts, 'abort'>
   readonly groups: Pick<GroupRequests, 'read' | 'commit' | 'readShareStarts' | 'setShareStarts'>
@@ -88,12 +88,12 @@ export class JoinedDestination extends ClusterDestination {
 
   /** A broker that fails the request must not block a failover. The leader's own producer state still applies. */
   override async followerProducerIds(topicId: Uuid, partition: number): Promise<readonly bigint[]> {
-    const { controller, questions } = this.#o
+    const { controller, client } = this.#o
     const { image } = controller
     const topic = image.topics.get(topicId)
     if (!topic) return []
     const brokers = topic.partitions[partition]?.isr.filter(id => isJavaBroker(image, id)) ?? []
-    const responses = await Promise.allSettled(brokers.map(id => questions.producerStates(id, topic.name, partition)))
+    const responses = await Promise.allSettled(brokers.map(id => client.producerStates(id, topic.name, partition)))
     return responses
       .flatMap(response => (response.status === 'fulfilled' ? response.value : []))
       .filter(hasProducerState)
@@ -101,13 +101,13 @@ export class JoinedDestination extends ClusterDestination {
   }
 
   override async openMirrorLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
-    const { controller, brokerId, peerLogs } = this.#o
+    const { controller, brokerId, nodeLogs } = this.#o
     const { image } = controller
     const topic = image.topics.get(topicId)
     const { leader = -1, leaderEpoch = -1 } = topic?.partitions[partition] ?? {}
     if (!topic || leader === brokerId || !lockstepNode(image, leader)) return await this.openLedLog(topicId, partition)
-    const call: PeerLogs['call'] = (node, request) => peerLogs.call(node, request)
-    return await PeerMirrorLog.open({
+    const call: NodeLogs['call'] = (node, request) => nodeLogs.call(node, request)
+    return await OtherNodeLog.open({
       ...{ topicId, partition, leader, leaderEpoch, call },
       name: `${topic.name}-${partition}`,
     })
@@ -115,13 +115,13 @@ export class JoinedDestination extends ClusterDestination {
 
   /** Of a partition that a Kafka broker leads: of an ordinary topic, or a mirror's that nobody of ours is left to lead. */
   override async openEndingLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
-    const { controller, questions } = this.#o
+    const { controller, client } = this.#o
     const { image } = controller
     const topic = image.topics.get(topicId)
     const placed = topic?.partitions[partition]
     if (!topic || !placed || placed.leader < 0 || isLockstepNode(image, placed.leader))
       return await this.openMirrorLog(topicId, partition)
-    return await DistantLog.open({ topic: topic.name, partition, placed, questions })
+    return await KafkaBrokerLog.open({ topic: topic.name, partition, placed, client })
   }
 
   override async createTopic(

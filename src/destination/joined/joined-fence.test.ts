@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
-import type { ReleaseRequest } from '../../link/ports.ts'
+import type { ReleaseRequest } from '../../link/ports/index.ts'
 import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { wholeImageDelta } from '../../metadata/metadata-delta.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
@@ -23,7 +23,7 @@ function scene({ security, minInSync = 2 }: { security?: ClusterSecurity; minInS
   const fence = new JoinedFence({
     brokerId: 1001,
     controller: cluster.controller,
-    questions: {
+    client: {
       highWatermark: async () => highWatermark,
       logEnd: async () => highWatermark,
       topicConfig: async () => String(minInSync),

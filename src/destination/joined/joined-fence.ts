@@ -3,7 +3,7 @@
  * clients out, dead or alive. To be subscribed to the controller; the joined destination owns it.
  */
 import type { Uuid } from '../../core/uuid.ts'
-import type { ReleaseOutlook, ReleaseRequest, WriteFence } from '../../link/ports.ts'
+import type { ReleaseOutlook, ReleaseRequest, WriteFence } from '../../link/ports/index.ts'
 import type { AclEntry } from '../../metadata/acl.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
 import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
@@ -37,7 +37,7 @@ import { TopicRelease, type TopicReleaseOptions } from './topic-release.ts'
 
 export interface JoinedFenceOptions extends TopicReleaseOptions {
   readonly controller: TopicEnclosureOptions['controller'] & Pick<Controller, 'acls' | 'incrementalAlterConfigs'>
-  readonly questions: TopicReleaseOptions['questions'] & TopicEnclosureOptions['questions']
+  readonly client: TopicReleaseOptions['client'] & TopicEnclosureOptions['client']
   /** Undefined = the cluster has no authorizer. */
   readonly security: ClusterSecurity | undefined
 }

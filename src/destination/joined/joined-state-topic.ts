@@ -14,7 +14,7 @@ import {
   type StateLog,
   type StateProposal,
   type StateRecord,
-} from '../../link/ports.ts'
+} from '../../link/ports/index.ts'
 import type { ClusterCommands } from '../../metadata/cluster-commands.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
 import { lockstepNode, lockstepNodes } from '../../metadata/lockstep-nodes.ts'

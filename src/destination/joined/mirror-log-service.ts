@@ -3,7 +3,7 @@
 import { messageOf } from '../../core/errors.ts'
 import { retentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { type MirrorLog, MirrorLogConflict } from '../../link/ports.ts'
+import { type MirrorLog, MirrorLogConflict } from '../../link/ports/index.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import {
   type LogAnswer,
@@ -11,7 +11,7 @@ import {
   type LogRequest,
   type LogResult,
   toldTransaction,
-} from './peer-log-calls.ts'
+} from './node-log-calls.ts'
 
 export interface MirrorLogServiceOptions {
   /** Of a partition that this node leads. */

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { assignmentOf, PartitionBench } from '../../replica/fakes/open-partition.ts'
-import { MirrorPartition } from '../../replica/mirror-partition.ts'
+import { MirrorWriter } from '../../replica/mirror-writer.ts'
 import { MirrorReclaim, type ReclaimedLeadership } from './mirror-reclaim.ts'
 
 const record = (baseOffset: number) =>
@@ -19,7 +19,7 @@ const marker = (offset: number) =>
 async function ledAgain(theirs: readonly Buffer[], leadership: ReclaimedLeadership, failures: string[] = []) {
   const bench = new PartitionBench()
   const partition = await bench.open({ assignment: { leaderEpoch: 0 } })
-  const mirror = new MirrorPartition(partition, bench)
+  const mirror = new MirrorWriter(partition, bench)
   await mirror.append(Buffer.concat([record(0), record(1)]), { endOffset: 0, leaderEpoch: 0 })
   await partition.lead(assignmentOf({ leaderEpoch: 1 }))
   for (const batch of theirs) await mirror.append(batch, { endOffset: partition.log.logEndOffset, leaderEpoch: 1 })

@@ -3,7 +3,7 @@
  * them too; where they wrote records, the mirror fails and the records stay. Called by the joined destination's mirror logs.
  */
 import type { Uuid } from '../../core/uuid.ts'
-import type { MirrorPartition } from '../../replica/mirror-partition.ts'
+import type { MirrorWriter } from '../../replica/mirror-writer.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { foreignTail } from './foreign-tail.ts'
 
@@ -38,7 +38,7 @@ export class MirrorReclaim {
   }
 
   /** Resolves when the log ends with what was mirrored. Rejects where it does not, or where that is not known yet. */
-  async reclaim(partition: Partition, mirror: Pick<MirrorPartition, 'truncateTo'>): Promise<void> {
+  async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncateTo'>): Promise<void> {
     const { topicId, topic, index, log, leaderEpoch } = partition
     if (this.#reclaimed.get(partition) === leaderEpoch) return
     const leadership = this.#o.leadershipOf(topicId, { topic, partition: index })
@@ -67,7 +67,7 @@ export class MirrorReclaim {
 
   async #cut(
     { topicId, index, log }: Partition,
-    mirror: Pick<MirrorPartition, 'truncateTo'>,
+    mirror: Pick<MirrorWriter, 'truncateTo'>,
     { start, markers }: { readonly start: number; readonly markers: number },
   ): Promise<void> {
     const reason = `truncated ${markers} foreign transaction markers (offsets ${start} to ${log.logEndOffset - 1})`

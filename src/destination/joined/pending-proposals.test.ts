@@ -2,7 +2,7 @@
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../core/clock.ts'
-import { NotLinkCoordinator, type StateRecord } from '../../link/ports.ts'
+import { NotLinkCoordinator, type StateRecord } from '../../link/ports/index.ts'
 import { PendingProposals } from './pending-proposals.ts'
 import { decodeProposal, encodeProposal, type ProposalSignatures } from './proposal-codec.ts'
 

@@ -1,7 +1,7 @@
 /** Proposals of this node on their way: sent to the inbox, again and again, until the state shows what became of them. Used by the state topic of a joined node. */
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
-import { NotLinkCoordinator, type StateRecord } from '../../link/ports.ts'
+import { NotLinkCoordinator, type StateRecord } from '../../link/ports/index.ts'
 import { encodeProposal, type ProposalSignatures } from './proposal-codec.ts'
 
 export interface PendingProposalsOptions {

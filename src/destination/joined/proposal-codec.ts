@@ -1,5 +1,5 @@
 /** Records of `__lockstep_inbox`: what a node asks the link coordinator to write, signed with a key that all nodes have. */
-import type { StateRecord } from '../../link/ports.ts'
+import type { StateRecord } from '../../link/ports/index.ts'
 import { array, bytes, int32, int64, struct } from '../../protocol/schema/field.ts'
 import { message } from '../../protocol/schema/message.ts'
 

@@ -17,7 +17,7 @@ function scene(partitions: readonly (readonly number[])[] = [[1, 2]]) {
   const fence = new JoinedFence({
     brokerId: 1001,
     controller: cluster.controller,
-    questions: {
+    client: {
       producerStates: async () => [],
       abortTransaction: async () => {},
       highWatermark: async () => told.highWatermark,

@@ -24,7 +24,7 @@ export interface TopicEnclosureOptions {
   readonly controller: Pick<Controller, 'image'> & {
     readonly cluster: Pick<ClusterCommands, 'alterPartitionReassignments' | 'electLeaders'>
   }
-  readonly questions: Pick<BrokerClient, 'highWatermark' | 'logEnd' | 'topicConfig'>
+  readonly client: Pick<BrokerClient, 'highWatermark' | 'logEnd' | 'topicConfig'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -147,7 +147,7 @@ export class TopicEnclosure {
     { partition, placed }: Placed,
     fenced: Map<number, Promise<boolean>>,
   ): Promise<boolean> {
-    const { controller, questions, brokerId } = this.#o
+    const { controller, client, brokerId } = this.#o
     const { leader } = placed
     if (leader < 0 || leader === brokerId) return true
     // Other Lockstep nodes refuse to write, and show the configs that the topic is meant to have.
@@ -156,12 +156,12 @@ export class TopicEnclosure {
       fenced.set(leader, isFenced)
       if (!(await isFenced)) return false
     }
-    const end = await questions.logEnd(leader, topic, partition)
-    return (await questions.highWatermark(leader, topic, partition)) >= end
+    const end = await client.logEnd(leader, topic, partition)
+    return (await client.highWatermark(leader, topic, partition)) >= end
   }
 
   async #knowsFence(leader: number, topic: string): Promise<boolean> {
-    return (await this.#o.questions.topicConfig(leader, topic, FENCE_KEY)) === fenceConfigs.get(FENCE_KEY)
+    return (await this.#o.client.topicConfig(leader, topic, FENCE_KEY)) === fenceConfigs.get(FENCE_KEY)
   }
 
   async #reassign(all: readonly Reassignment[]): Promise<void> {

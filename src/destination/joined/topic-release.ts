@@ -9,7 +9,7 @@ import { type Clock, sharedSleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { ReleaseOutlook, ReleaseRequest } from '../../link/ports.ts'
+import type { ReleaseOutlook, ReleaseRequest } from '../../link/ports/index.ts'
 import type { ClusterCommands, Reassignment } from '../../metadata/cluster-commands.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { ConfigResourceType, configOverrides, type TopicImage } from '../../metadata/metadata-image.ts'
@@ -25,7 +25,7 @@ export interface TopicReleaseOptions {
   readonly controller: Pick<Controller, 'image'> & {
     readonly cluster: Pick<ClusterCommands, 'alterPartitionReassignments'>
   }
-  readonly questions: Pick<
+  readonly client: Pick<
     BrokerClient,
     'highWatermark' | 'logEnd' | 'topicConfig' | 'producerStates' | 'abortTransaction'
   >
@@ -157,18 +157,18 @@ export class TopicRelease {
    * therefore accepts ABORT markers and advances its high watermark over all mirrored records. Resolves to warnings.
    */
   async #commitTail({ name: topic }: TopicImage, { partition, leader }: PartitionStanding): Promise<string[]> {
-    const { clock, questions } = this.#o
+    const { clock, client } = this.#o
     // An earlier attempt has removed the fence, so open transactions belong to clients.
     if (this.#override(topic, FENCE_KEY) !== fenceConfigs.get(FENCE_KEY)) return []
     const deadline = clock.monotonicMs() + REPLICATED_MS
     let problem = 'the high watermark is below the log end'
     for (; clock.monotonicMs() < deadline; await this.#poll()) {
       try {
-        for (const producer of await questions.producerStates(leader, topic, partition))
+        for (const producer of await client.producerStates(leader, topic, partition))
           if (producer.transactionStart !== undefined)
-            await questions.abortTransaction(leader, { topic, partition, producer })
-        const end = await questions.logEnd(leader, topic, partition)
-        if ((await questions.highWatermark(leader, topic, partition)) >= end) return []
+            await client.abortTransaction(leader, { topic, partition, producer })
+        const end = await client.logEnd(leader, topic, partition)
+        if ((await client.highWatermark(leader, topic, partition)) >= end) return []
       } catch (error) {
         problem = messageOf(error)
       }
@@ -213,7 +213,7 @@ export class TopicRelease {
 
   /** The default can come from a broker's own file. A failover does not depend on a broker reporting it. */
   async #minIsr(topic: TopicImage, verb: Verb): Promise<number> {
-    const { clock, questions } = this.#o
+    const { clock, client } = this.#o
     const override = this.#override(topic.name, MIN_ISR)
     if (override !== undefined) return Number(override)
     const nowMs = clock.monotonicMs()
@@ -222,7 +222,7 @@ export class TopicRelease {
     const brokers = [...new Set(this.#standings(topic, { replicas: [] }).flatMap(({ inSync }) => inSync))]
     if (brokers.length === 0) return 1
     try {
-      const value = await Promise.any(brokers.map(id => questions.topicConfig(id, topic.name, MIN_ISR)))
+      const value = await Promise.any(brokers.map(id => client.topicConfig(id, topic.name, MIN_ISR)))
       const count = Math.max(1, Number(value ?? 1))
       this.#minInSync.set(topic.id, { count, untilMs: nowMs + REMEMBERED_MS })
       return count
@@ -238,16 +238,14 @@ export class TopicRelease {
     { partition, plan }: { readonly partition: number; readonly plan: ReleasePlan },
     endOffset: number,
   ): Promise<PartitionStanding> {
-    const { clock, controller, questions } = this.#o
+    const { clock, controller, client } = this.#o
     const deadline = clock.monotonicMs() + REPLICATED_MS
     for (;;) {
       const highWatermark = await this.#highWatermark(topic, partition).catch(() => -1)
       const standing = standingOf(controller.image, { topic: this.#topic(topic.id) ?? topic, partition, plan })
       if (highWatermark >= endOffset) return standing
       // Below min.insync.replicas the high watermark does not advance, although the followers keep fetching.
-      const end = Math.min(
-        ...(await Promise.all(standing.inSync.map(id => questions.logEnd(id, topic.name, partition)))),
-      )
+      const end = Math.min(...(await Promise.all(standing.inSync.map(id => client.logEnd(id, topic.name, partition)))))
       if (end >= endOffset) return standing
       if (clock.monotonicMs() >= deadline)
         throw new Error(`partition ${partition}: the ISR has replicated up to offset ${end} of ${endOffset}`)
@@ -256,11 +254,11 @@ export class TopicRelease {
   }
 
   async #highWatermark(topic: TopicImage, partition: number): Promise<number> {
-    const { brokerId, replicas, questions } = this.#o
+    const { brokerId, replicas, client } = this.#o
     const leader = this.#topic(topic.id)?.partitions[partition]?.leader ?? -1
     if (leader < 0) throw new Error(`partition ${partition} has no leader`)
     if (leader === brokerId) return replicas.lookup(topic.id, partition).highWatermark
-    return await questions.highWatermark(leader, topic.name, partition)
+    return await client.highWatermark(leader, topic.name, partition)
   }
 
   async #reassign(all: readonly Reassignment[]): Promise<void> {

@@ -2,7 +2,7 @@
 
 import type { Connections } from '../../client/shared-requests.ts'
 import { messageOf } from '../../core/errors.ts'
-import type { StateRecord } from '../../link/ports.ts'
+import type { StateRecord } from '../../link/ports/index.ts'
 import { isRefusal, missingRight } from '../../metadata/missing-right.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'

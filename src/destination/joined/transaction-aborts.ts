@@ -5,7 +5,7 @@
 import { BrokerError } from '../../client/broker-error.ts'
 import { listTransactions } from '../../client/cluster-requests.ts'
 import { type Connections, perBroker } from '../../client/shared-requests.ts'
-import type { AbortedTransactions } from '../../link/ports.ts'
+import type { AbortedTransactions } from '../../link/ports/index.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
 import { isRefusal, missingRight } from '../../metadata/missing-right.ts'

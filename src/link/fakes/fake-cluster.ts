@@ -1,7 +1,7 @@
 /** The destination cluster in memory: topics, logs, producer ids and the state topic outlive the processes that use them. */
 
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
-import { aclText } from '../acls/acl-names.ts'
+import { aclText } from '../ports/acl-names.ts'
 import {
   type AclBinding,
   type AclRefusal,
@@ -16,7 +16,7 @@ import {
   NotLinkCoordinator,
   type StateLog,
   type StateRecord,
-} from '../ports.ts'
+} from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import { FakeFence } from './fake-fence.ts'
 import { type FakeGroups, fakeShareGroups, readOffsets, writeOffsets } from './fake-groups.ts'

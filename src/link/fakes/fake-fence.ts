@@ -1,6 +1,6 @@
 /** The write fence of a cluster in memory: by default like a standalone node's, with `park` like that of a node among other brokers. */
 import type { Uuid } from '../../core/uuid.ts'
-import type { ReleaseOutlook, WriteFence } from '../ports.ts'
+import type { ReleaseOutlook, WriteFence } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import type { FakePartition } from './fake-mirror-log.ts'
 

@@ -6,7 +6,7 @@ import { batchesIn, bytesOfBatch } from '../../protocol/batches/batch-iteration.
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
-import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../ports.ts'
+import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 
 interface StoredBatch {

@@ -1,6 +1,6 @@
 /** The administrative requests of a fake source with two brokers. */
-import { aclText } from '../acls/acl-names.ts'
-import type { AclBinding, ClusterAcls, SourceAdmin } from '../ports.ts'
+import { aclText } from '../ports/acl-names.ts'
+import type { AclBinding, ClusterAcls, SourceAdmin } from '../ports/index.ts'
 import type { FakeSourcePartition } from './fake-source-partition.ts'
 
 interface Source {

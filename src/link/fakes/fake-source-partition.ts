@@ -1,6 +1,6 @@
 /** One partition of the source in memory; tests change it as they like. */
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import type { EpochEnd } from '../ports.ts'
+import type { EpochEnd } from '../ports/index.ts'
 
 export class FakeSourcePartition {
   logStartOffset = 0

@@ -18,7 +18,7 @@ import {
   type SourceFetcher,
   type SourceTopic,
   type SourceTopicConfig,
-} from '../ports.ts'
+} from '../ports/index.ts'
 import { type PlacedOffsets, sourceGroups } from './fake-groups.ts'
 import { FakeSourceAdmin } from './fake-source-admin.ts'
 import { FakeSourcePartition } from './fake-source-partition.ts'

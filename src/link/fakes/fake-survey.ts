@@ -1,5 +1,5 @@
 /** What the source in memory answers about itself; the fake source spreads it into its clusters. */
-import { type SourceCluster, SourceError, type SourceFailure } from '../ports.ts'
+import { type SourceCluster, SourceError, type SourceFailure } from '../ports/index.ts'
 
 type Failed = { readonly failure: SourceFailure; readonly message: string }
 

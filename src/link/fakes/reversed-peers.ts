@@ -1,5 +1,5 @@
 /** Two linked clusters with mirrors that are reversed, and words about them; for tests of reverses. */
-import type { AlterMirrorRow, MirrorVerb } from '../engine-api.ts'
+import type { AlterMirrorRow, MirrorVerb } from '../api/engine-api.ts'
 import { batchAt, mirrorRequest } from './engine-world.ts'
 import { type PeerCluster, PeerWorld } from './peer-clusters.ts'
 

@@ -1,8 +1,8 @@
 /** Records of `__lockstep_state` with something in every field, for tests. */
 import type { Uuid } from '../../core/uuid.ts'
-import type { LinkRecord } from '../state-records/link-record.ts'
-import type { MirrorCreationRecord } from '../state-records/mirror-creation-record.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
+import type { LinkRecord } from '../state/records/link-record.ts'
+import type { MirrorCreationRecord } from '../state/records/mirror-creation-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
 export const sampleLinkId = 'AAAAAAAAAAAAAAAAAAAABA' as Uuid
 const sampleTopicId = 'AAAAAAAAAAAAAAAAAAAABQ' as Uuid

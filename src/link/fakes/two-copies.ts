@@ -1,8 +1,8 @@
 /** Two copies of a partition in memory that are compared batch by batch, with a count of the questions; for tests of where they part. */
 import type { Random } from '../../core/random.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import type { BothCopies } from '../mirror/compare-batches.ts'
-import type { MirrorLogState } from '../ports.ts'
+import type { BothCopies } from '../mirror/partition/compare-batches.ts'
+import type { MirrorLogState } from '../ports/index.ts'
 import { batchAt } from './engine-world.ts'
 
 /** Two logs, and how often the other one was asked for batches. */

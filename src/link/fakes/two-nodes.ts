@@ -2,9 +2,15 @@
 import { ManualClock, sleep } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { seededRandom } from '../../core/random.ts'
+import type { ClusterNodes, NodeEngine } from '../api/node-api.ts'
 import { Engine } from '../engine.ts'
-import type { PeerEngine, Peers } from '../peer-ports.ts'
-import { type Destination, NotLinkCoordinator, type StateLog, type StateProposal, type StateRecord } from '../ports.ts'
+import {
+  type Destination,
+  NotLinkCoordinator,
+  type StateLog,
+  type StateProposal,
+  type StateRecord,
+} from '../ports/index.ts'
 import { CrashingProcess } from './crashing-process.ts'
 import { FakeCluster } from './fake-cluster.ts'
 import { FakeSource } from './fake-source.ts'
@@ -98,7 +104,7 @@ export class TwoNodes {
     return new Engine({
       stateLog: this.#stateLog(node),
       destination: this.#destination(node),
-      peers: this.#peers(node),
+      nodes: this.#otherNodes(node),
       sources: this.source,
       clock: this.clock,
       random: seededRandom(node),
@@ -112,14 +118,14 @@ export class TwoNodes {
     return Object.assign(destination, { leads })
   }
 
-  #peers(node: NodeId): Peers {
-    const engine = (asked: number): PeerEngine => {
+  #otherNodes(node: NodeId): ClusterNodes {
+    const engine = (asked: number): NodeEngine => {
       const to = asked as NodeId
-      const call = async <T>(name: string, ask: (service: PeerEngine) => Promise<T>): Promise<T> => {
+      const call = async <T>(name: string, ask: (service: NodeEngine) => Promise<T>): Promise<T> => {
         this.calls.push(`${to} ${name}`)
         await Promise.resolve()
         if (this.silent.has(to)) throw new Error(`node ${to} does not answer`)
-        return await ask(this.engines[to].peerService)
+        return await ask(this.engines[to].nodeService)
       }
       return {
         stopFetching: (...of) => call('stop', service => service.stopFetching(...of)),

@@ -13,17 +13,17 @@ import type {
   FetchTrouble,
   MirrorLog,
   SinkDecision,
-} from '../ports.ts'
-import { SourceError } from '../source-error.ts'
-import type { MirrorTopicError } from '../states/mirror-topic-error.ts'
-import { divergenceOf } from './epoch-judgement.ts'
-import type { EpochLedger } from './epoch-ledger.ts'
+} from '../ports/index.ts'
+import { SourceError } from '../ports/index.ts'
+import type { MirrorTopicError } from '../state/records/mirror-topic-error.ts'
 import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
 import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
-import type { IncidentKind, PartitionFigures } from './partition-figures.ts'
-import { cutToSource, type RepairParts, skipDeleted, truncateReported } from './repairs.ts'
-import { tailDivergence } from './tail-divergence.ts'
-import { verifyBatches } from './verify-batches.ts'
+import { divergenceOf } from './partition/epoch-judgement.ts'
+import type { EpochLedger } from './partition/epoch-ledger.ts'
+import type { IncidentKind, PartitionFigures } from './partition/partition-figures.ts'
+import { cutToSource, type RepairParts, skipDeleted, truncateReported } from './partition/repairs.ts'
+import { tailDivergence } from './partition/tail-divergence.ts'
+import { verifyBatches } from './partition/verify-batches.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */
 export type TopicTrouble = Extract<

@@ -2,10 +2,10 @@
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { MirrorChanges, MirrorId } from '../coordination/mirror-changes.ts'
-import type { SourceCluster } from '../ports.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import type { MirrorTopicError } from '../states/mirror-topic-error.ts'
+import type { SourceCluster } from '../ports/index.ts'
+import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { MirrorTopicError } from '../state/records/mirror-topic-error.ts'
 import type { TopicTrouble } from './mirror-partition.ts'
 
 const errors = {

@@ -3,20 +3,20 @@ import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
-import { MirrorChanges } from '../coordination/mirror-changes.ts'
-import { StateJournal } from '../coordination/state-journal.ts'
 import { sampleLink, sampleMirror } from '../fakes/sample-records.ts'
-import type { StateRecord } from '../ports.ts'
-import { DesiredState } from '../replay/desired-state.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
+import type { StateRecord } from '../ports/index.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import { DesiredState } from '../state/desired-state.ts'
+import { MirrorChanges } from '../state/mirror-changes.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import {
   decodeStateRecord,
   linkStateRecord,
   mirrorStateRecord,
   sourceEpochsStateRecord,
-} from '../state-records/record-codec.ts'
+} from '../state/records/record-codec.ts'
+import { StateJournal } from '../state/state-journal.ts'
 import { acceptProposal } from './accept-proposal.ts'
-import type { OperationContext } from './operation-context.ts'
 
 const active = sampleMirror({ failures: [], troubles: [], stopPoints: [], together: [] })
 const stopping = { verb: 'failover', sinceMs: 1, keepsRetention: false, handOver: undefined } as const

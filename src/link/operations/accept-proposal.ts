@@ -1,9 +1,9 @@
 /** What the leader of a mirror partition on another node asks the link coordinator to write: looked at, then written as it is. Called by the engine. */
-import type { StateProposal, StateRecord } from '../ports.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import { decodeStateRecord } from '../state-records/record-codec.ts'
-import type { SourceEpochsRecord } from '../state-records/source-epochs-record.ts'
-import type { OperationContext } from './operation-context.ts'
+import type { StateProposal, StateRecord } from '../ports/index.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { decodeStateRecord } from '../state/records/record-codec.ts'
+import type { SourceEpochsRecord } from '../state/records/source-epochs-record.ts'
 
 /** Writes those records that their sender may have written; the others are left out, and it decides again. */
 export async function acceptProposal(context: OperationContext, proposal: StateProposal): Promise<void> {

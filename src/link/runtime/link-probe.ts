@@ -4,8 +4,8 @@ import type { Clock, Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
-import { type SourceCluster, SourceError, type SourceFailure } from '../ports.ts'
-import { afterFailedProbe, healthyLink, type LinkHealth, partlyReached } from '../states/link-health.ts'
+import { type SourceCluster, SourceError, type SourceFailure } from '../ports/index.ts'
+import { afterFailedProbe, healthyLink, type LinkHealth, partlyReached } from '../state/link-health.ts'
 
 export interface LinkProbeOptions {
   readonly source: () => SourceCluster

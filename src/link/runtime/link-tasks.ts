@@ -1,39 +1,41 @@
 /** The periodic tasks of one link over one connection to its source; made by the link runtime. */
+
 import type { Uuid } from '../../core/uuid.ts'
-import { AclRefusals } from '../acls/acl-refusals.ts'
-import { parseAclFilters } from '../configs/acl-filters.ts'
-import { partitionSyncPeriodMs } from '../configs/connection-settings.ts'
-import type { LinkConfigs } from '../configs/link-configs.ts'
-import { copiedTopicConfigs } from '../configs/topic-rules.ts'
-import type { SyncWrites } from '../coordination/sync-writes.ts'
-import { consumerGroupKind, type GroupKind, shareGroupKind } from '../groups/group-kinds.ts'
-import type { GroupSyncStates } from '../groups/group-sync-states.ts'
+import type { TaskError } from '../api/engine-words.ts'
+import { parseAclFilters } from '../config/acl-filters.ts'
+import { partitionSyncPeriodMs } from '../config/connection-settings.ts'
+import type { LinkConfigs } from '../config/link-configs.ts'
+import { copiedTopicConfigs } from '../config/topic-rules.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
-import { type SourceCluster, SourceError } from '../ports.ts'
-import type { AutoCreation } from '../source-topics/auto-creation.ts'
-import { linkFacts } from '../source-topics/topic-facts.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import type { LinkHealth } from '../states/link-health.ts'
-import { topicOrigins } from '../status/chain-rules.ts'
-import { isMirrorName, isOutage, trueConfigs } from '../status/source-chain.ts'
-import type { SourceStatus } from '../status/source-status.ts'
-import { isRefusal, syncAcls } from '../tasks/acl-sync.ts'
-import { autoCreateMirrors, retryCreationMs } from '../tasks/auto-create-mirrors.ts'
-import { chainCheckPeriodMs, checkChains } from '../tasks/chain-check.ts'
-import { upkeepPeriodMs } from '../tasks/group-offsets-upkeep.ts'
+import { type SourceCluster, SourceError } from '../ports/index.ts'
+import { topicOrigins } from '../remote/status/chain-rules.ts'
+import { isMirrorName, isOutage, trueConfigs } from '../remote/status/source-chain.ts'
+import type { SourceStatus } from '../remote/status/source-status.ts'
+import type { AutoCreation } from '../remote/topics/auto-creation.ts'
+import { linkFacts } from '../remote/topics/topic-facts.ts'
+import type { LinkHealth } from '../state/link-health.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { SyncWrites } from '../state/sync-writes.ts'
+import { AclRefusals } from '../tasks/acls/acl-refusals.ts'
+import { isRefusal, syncAcls } from '../tasks/acls/acl-sync.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import { consumerGroupKind, type GroupKind, shareGroupKind } from '../tasks/groups/group-kinds.ts'
+import { upkeepPeriodMs } from '../tasks/groups/group-offsets-upkeep.ts'
+import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { mergedRounds, type Round } from '../tasks/merged-rounds.ts'
-import type { MirrorLook } from '../tasks/mirror-look.ts'
-import { syncPartitions } from '../tasks/partition-sync.ts'
 import { checkPeer, peerCheckPeriodMs } from '../tasks/peer-check.ts'
-import { promoteReady } from '../tasks/promotion.ts'
-import { isPromoted } from '../tasks/promotion-units.ts'
-import { confirmsReversals, reversalPeriodMs, reverseMirrors } from '../tasks/reversal.ts'
-import { activityPeriodMs, type SourceActivity } from '../tasks/source-activity.ts'
-import type { StrandedRecords } from '../tasks/stranded-records.ts'
-import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions, type TaskError } from '../tasks/sync-task.ts'
-import { syncTopicConfigs, type TopicConfigsSyncParts } from '../tasks/topic-configs-sync.ts'
-import { watchdogPeriodMs, watchPartitions } from '../tasks/watchdog.ts'
-import type { EngineParts } from './engine-parts.ts'
+import type { MirrorLook } from '../tasks/promotion/mirror-look.ts'
+import { promoteReady } from '../tasks/promotion/promotion.ts'
+import { isPromoted } from '../tasks/promotion/promotion-units.ts'
+import { confirmsReversals, reversalPeriodMs, reverseMirrors } from '../tasks/reversal/reversal.ts'
+import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions } from '../tasks/sync-task.ts'
+import { autoCreateMirrors, retryCreationMs } from '../tasks/topics/auto-create-mirrors.ts'
+import { chainCheckPeriodMs, checkChains } from '../tasks/topics/chain-check.ts'
+import { syncPartitions } from '../tasks/topics/partition-sync.ts'
+import { activityPeriodMs, type SourceActivity } from '../tasks/topics/source-activity.ts'
+import type { StrandedRecords } from '../tasks/topics/stranded-records.ts'
+import { syncTopicConfigs, type TopicConfigsSyncParts } from '../tasks/topics/topic-configs-sync.ts'
+import { watchdogPeriodMs, watchPartitions } from '../tasks/topics/watchdog.ts'
 import { groupOffsetsRound, groupUpkeepRound, remoteMirrorsRound } from './group-rounds.ts'
 
 /** What the tasks see of the link that they belong to. */
@@ -249,11 +251,11 @@ function autoCreateRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions[
   }
 }
 
-function activityRound({ destination, peers }: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
+function activityRound({ destination, nodes }: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   const highWatermarkOf = ({ mirrorTopic, topicId }: MirrorRecord, partition: number) =>
     destination.leads(topicId, partition)
       ? link.mirror(mirrorTopic)?.figures[partition]?.lag.highWatermark
-      : (peers.reports.of(topicId, partition)?.sourceHighWatermark ?? undefined)
+      : (nodes.reports.of(topicId, partition)?.sourceHighWatermark ?? undefined)
   return async () => {
     link.activity.sample(link.followed, highWatermarkOf)
     return []

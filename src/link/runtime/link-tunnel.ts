@@ -1,7 +1,7 @@
 /** Keeps the tunnel of a source-initiated link open with its current settings, and turns its reports into health. */
-import type { SourceError, Tunnel, TunnelOwner, TunnelSettings } from '../ports.ts'
-import { afterFailedProbe, healthyLink, type LinkHealth, partlyReached } from '../states/link-health.ts'
-import type { EngineParts } from './engine-parts.ts'
+import type { SourceError, Tunnel, TunnelOwner, TunnelSettings } from '../ports/index.ts'
+import { afterFailedProbe, healthyLink, type LinkHealth, partlyReached } from '../state/link-health.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
 
 type Parts = Pick<EngineParts, 'sources' | 'clock' | 'logger'>
 type Owner = Omit<TunnelOwner, 'report'> & { onConnected(): void }

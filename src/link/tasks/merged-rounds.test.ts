@@ -1,9 +1,10 @@
 /** Rounds of a sync do not overlap, and whoever waits is served together with the others. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
+import type { TaskError } from '../api/engine-words.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { mergedRounds } from './merged-rounds.ts'
-import type { TaskError } from './sync-task.ts'
 
 const mirror = (topicId: string) => ({ topicId, mirrorTopic: topicId }) as unknown as MirrorRecord
 const { signal } = new AbortController()

@@ -1,6 +1,6 @@
 /** Rounds of a sync one after the other, also where several tasks want them; used by the link's tasks. */
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import type { TaskError } from './sync-task.ts'
+import type { TaskError } from '../api/engine-words.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
 /** One round of a task over mirrors of one link. */
 export type Round = (mirrors: readonly MirrorRecord[], signal: AbortSignal) => Promise<readonly TaskError[]>

@@ -1,9 +1,9 @@
 /** PeerCheck: is the other half of a bidirectional link there, and does it fit? Run by the link's tasks. */
-import { peerOf, takesOtherId } from '../peers/peer-link.ts'
-import type { EngineParts } from '../runtime/engine-parts.ts'
-import type { LinkRecord } from '../state-records/link-record.ts'
-import type { SourceStatusView } from '../status/source-chain.ts'
-import type { TaskError } from './sync-task.ts'
+import type { TaskError } from '../api/engine-words.ts'
+import { peerOf, takesOtherId } from '../remote/status/peer-link.ts'
+import type { SourceStatusView } from '../remote/status/source-chain.ts'
+import type { LinkRecord } from '../state/records/link-record.ts'
+import type { EngineParts } from './engine-parts.ts'
 
 /** What the other side does is seen after this long at most. */
 export const peerCheckPeriodMs = 5000

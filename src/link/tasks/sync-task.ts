@@ -1,14 +1,10 @@
 /** A periodic task of one link: a name, a state that operators see, the time of its last success. Run by the link runtime. */
+
 import type { Clock, Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import { SourceError, type SourceFailure } from '../ports.ts'
-
-/** One thing that the task could not do; the REST API's LinkTaskErrorCode. */
-export interface TaskError {
-  readonly code: string
-  readonly message: string
-}
+import type { TaskError } from '../api/engine-words.ts'
+import { SourceError, type SourceFailure } from '../ports/index.ts'
 
 export interface SyncTaskOptions {
   readonly name: string

@@ -1,8 +1,9 @@
 /** ACLs that a link created as REST shows them; called by the engine. */
-import type { AclBinding } from '../acl-ports.ts'
-import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes } from '../acls/acl-names.ts'
-import type { OwnedAclView } from '../engine-api.ts'
-import { type OperationContext, requireLink } from '../operations/operation-context.ts'
+
+import type { OwnedAclView } from '../api/engine-api.ts'
+import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes } from '../ports/acl-names.ts'
+import type { AclBinding } from '../ports/index.ts'
+import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
 
 /** By resource and principal. Throws LINK_NOT_FOUND. */
 export function ownedAclViews(context: OperationContext, link: string): OwnedAclView[] {

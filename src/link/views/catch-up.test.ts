@@ -1,7 +1,7 @@
 /** Catch-up estimates for given sequences of lags. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { CatchUpView } from '../engine-api.ts'
+import type { CatchUpView } from '../api/engine-api.ts'
 import { type Backlog, CatchUpEstimator } from './catch-up.ts'
 
 /** Records one reading every 5 seconds and returns the last estimate. */

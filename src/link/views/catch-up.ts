@@ -1,5 +1,5 @@
 /** Estimates when a mirror or link will catch up, from the net change of its lag. Pure; fed by the lag history. */
-import type { CatchUpView } from '../engine-api.ts'
+import type { CatchUpView } from '../api/engine-api.ts'
 
 /** Long enough to average over the large, infrequent fetch responses of a slow network. */
 const WINDOW_MS = 60_000

@@ -1,11 +1,11 @@
 /** Group offsets as REST shows them. A row is SYNCED only while the sync keeps confirming it. */
-import type { GroupOffsetView } from '../engine-api.ts'
-import type { GroupOffsetStatus } from '../groups/group-sync-states.ts'
-import { hasFailed } from '../groups/synced-topics.ts'
-import { type OperationContext, requireLink } from '../operations/operation-context.ts'
+import type { GroupOffsetView } from '../api/engine-api.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import { followsSource } from '../states/mirror-topic-state.ts'
+import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { followsSource } from '../state/records/mirror-topic-state.ts'
+import type { GroupOffsetStatus } from '../tasks/groups/group-sync-states.ts'
+import { hasFailed } from '../tasks/groups/synced-topics.ts'
 
 /** A row is stale after two sync periods plus this time for the rounds themselves. */
 const ROUND_ALLOWANCE_MS = 10_000

@@ -1,8 +1,8 @@
 /** Samples the lag and throughput of every link and mirror on the link coordinator, for charts and catch-up estimates. */
 import type { Timer } from '../../core/clock.ts'
-import type { CatchUpView, LagHistoryApi, LagSample } from '../engine-api.ts'
-import type { DesiredState } from '../replay/desired-state.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
+import type { CatchUpView, LagHistoryApi, LagSample } from '../api/engine-api.ts'
+import type { DesiredState } from '../state/desired-state.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Backlog, CatchUpEstimator } from './catch-up.ts'
 import { type LagParts, type LagReading, readLag } from './lag-view.ts'
 

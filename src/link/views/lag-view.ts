@@ -1,12 +1,12 @@
-/** How far mirrors are behind, partition by partition: figures of this node for what it leads, of its peers for the rest. Used by the views and by verbs. */
-import type { LinkView, MirrorLagView } from '../engine-api.ts'
+/** How far mirrors are behind, partition by partition: figures of this node for what it leads, of other nodes for the rest. Used by the views and by verbs. */
+import type { LinkView, MirrorLagView } from '../api/engine-api.ts'
+import type { PartitionReport } from '../api/node-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
-import { PartitionFigures } from '../mirror/partition-figures.ts'
-import type { OperationContext } from '../operations/operation-context.ts'
-import type { PartitionReport } from '../peer-ports.ts'
+import { PartitionFigures } from '../mirror/partition/partition-figures.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import { followsSource } from '../states/mirror-topic-state.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { followsSource } from '../state/records/mirror-topic-state.ts'
 import type { Backlog } from './catch-up.ts'
 
 /** What is known of a mirror beside its record. */
@@ -18,7 +18,7 @@ export interface Live {
   readonly troubles: readonly Pick<PartitionReport, 'reason' | 'silentMs'>[]
 }
 
-export type LagParts = Pick<OperationContext, 'peers' | 'destination' | 'clock' | 'runtime'>
+export type LagParts = Pick<OperationContext, 'nodes' | 'destination' | 'clock' | 'runtime'>
 
 /** The figures of this node for a partition that it leads, of its leader otherwise. */
 type Figures = PartitionFigures | PartitionReport
@@ -41,10 +41,10 @@ function runningTopic(context: LagParts, { linkId, mirrorTopic, topicId }: Mirro
 /** Index = partition; undefined = nobody knows. */
 function figuresOf(context: LagParts, record: MirrorRecord): (Figures | undefined)[] {
   const own = runningTopic(context, record)?.figures
-  const { peers, destination } = context
+  const { nodes, destination } = context
   const { topicId } = record
   return record.startOffsets.map((_, partition) =>
-    destination.leads(topicId, partition) ? own?.[partition] : peers.reports.of(topicId, partition),
+    destination.leads(topicId, partition) ? own?.[partition] : nodes.reports.of(topicId, partition),
   )
 }
 

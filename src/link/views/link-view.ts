@@ -1,9 +1,9 @@
 /** Cluster links as REST shows them; called by the engine. */
-import type { LinkState, LinkView } from '../engine-api.ts'
-import { shareGroupKind } from '../groups/group-kinds.ts'
-import type { OperationContext } from '../operations/operation-context.ts'
-import type { LinkRecord } from '../state-records/link-record.ts'
-import { linkErrorOf } from '../states/link-health.ts'
+import type { LinkState, LinkView } from '../api/engine-api.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import { linkErrorOf } from '../state/link-health.ts'
+import type { LinkRecord } from '../state/records/link-record.ts'
+import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { categoryCounts, linkFigures } from './mirror-view.ts'
 
 /** Sync tasks; those that this version does not run are NOT_CONFIGURED. */

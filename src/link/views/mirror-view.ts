@@ -1,14 +1,14 @@
 /** Mirror topics as REST shows them, from records and live figures of one moment; called by the engine. */
+import { mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { LinkView, MirrorHistoryEntry, MirrorStatus, MirrorView } from '../engine-api.ts'
+import type { LinkView, MirrorHistoryEntry, MirrorStatus, MirrorView } from '../api/engine-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
-import { needsPeer, supportedVerbs } from '../operations/alter-mirrors.ts'
-import type { OperationContext } from '../operations/operation-context.ts'
-import { reversalView } from '../reversal/reversal-view.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import { verbsOf } from '../states/transition.ts'
-import { loopMessage } from '../tasks/chain-check.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { verbsOf } from '../state/transition.ts'
+import { loopMessage } from '../tasks/topics/chain-check.ts'
 import { copyFigures, type Live, lagViews, liveOf, partitionState } from './lag-view.ts'
+import { reversalView } from './reversal-view.ts'
 import { deleteRetentionRatio, withTombstoneRisk } from './tombstone-risk.ts'
 
 export function mirrorView(context: OperationContext, record: MirrorRecord): MirrorView {
@@ -45,9 +45,7 @@ function actionsOf({ desired }: OperationContext, record: MirrorRecord): string[
   // The repair of a failed mirror works on any link.
   if (record.state === 'FAILED') return verbsOf(record)
   const isOneWay = desired.link(record.linkId)?.mode !== 'BIDIRECTIONAL'
-  return verbsOf(record).filter(
-    verb => verb === 'delete' || (supportedVerbs.has(verb) && !(isOneWay && needsPeer.has(verb))),
-  )
+  return verbsOf(record).filter(verb => verb === 'delete' || !(isOneWay && mirrorActions[verb].bidirectional))
 }
 
 /** Sorted by name; of all links and in every status where none is given. */

@@ -1,7 +1,7 @@
 /** Warns before a compacted mirror is so far behind that its source may remove tombstones it has not fetched. */
 import { compactionOf } from '../mirror/gaps/compaction.ts'
-import type { OperationContext } from '../operations/operation-context.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { copyFigures } from './lag-view.ts'
 
 const warningRatio = 0.5

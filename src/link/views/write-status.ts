@@ -1,12 +1,12 @@
 /** May ordinary clients write a topic? What the write gate of the destination answers from, for every produce request. */
 
 import type { Uuid } from '../../core/uuid.ts'
-import { copiedTopicConfigsOf, isNeverMirrored } from '../configs/topic-rules.ts'
-import { admitsWriters } from '../fence/fenced-mirror.ts'
-import type { WriteStatus } from '../ports.ts'
-import type { DesiredState } from '../replay/desired-state.ts'
-import type { MirrorRecord } from '../state-records/mirror-record.ts'
-import { isOrdinaryLog, isWritable } from '../states/mirror-topic-state.ts'
+import { copiedTopicConfigsOf, isNeverMirrored } from '../config/topic-rules.ts'
+import type { WriteStatus } from '../ports/index.ts'
+import type { DesiredState } from '../state/desired-state.ts'
+import { admitsWriters } from '../state/fenced-mirror.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { isOrdinaryLog, isWritable } from '../state/records/mirror-topic-state.ts'
 
 const writable: WriteStatus = { kind: 'writable' }
 

@@ -17,7 +17,7 @@ import type { NodeSettings } from '../settings.ts'
 import { checkBrokers } from './check-brokers.ts'
 import { creationProblems } from './check-own-topics.ts'
 import { type JoinedSettings, peerSecurity } from './joined-settings.ts'
-import { checkPeerKey } from './peer-key-check.ts'
+import { checkNodeKey } from './node-key-check.ts'
 
 /** For all questions together: a cluster that works answers in a moment. */
 const CHECK_MS = 20_000
@@ -65,7 +65,7 @@ async function look(settings: NodeSettings, joined: JoinedSettings): Promise<Joi
         listeners: endpointsOf(settings),
         rack: settings.rack,
       })
-      const { problem = [], warning = [] } = await checkPeerKey(settings, observer.image)
+      const { problem = [], warning = [] } = await checkNodeKey(settings, observer.image)
       const brokers = await checkBrokers(settings, joined, observer.image)
       const problems = report.problems.concat(
         problem,

@@ -5,22 +5,22 @@ import type { JoinedDestination } from '../../destination/joined/joined-destinat
 import { JoinedStateTopic } from '../../destination/joined/joined-state-topic.ts'
 import { MirrorLogService } from '../../destination/joined/mirror-log-service.ts'
 import { NetworkTopicLog } from '../../destination/joined/network-topic-log.ts'
+import { NodeLogs } from '../../destination/joined/node-logs.ts'
 import { OwnTopic } from '../../destination/joined/own-topic.ts'
-import { PeerLogs } from '../../destination/joined/peer-logs.ts'
 import type { ProposalSignatures } from '../../destination/joined/proposal-codec.ts'
 import { TopicWriter } from '../../destination/joined/topic-writer.ts'
 import { keptTopicConfigs, stateTopicName } from '../../destination/state-topic.ts'
 import { type Engine, statusTopicName } from '../../link/index.ts'
-import type { WriteStatus } from '../../link/ports.ts'
+import type { WriteStatus } from '../../link/ports/index.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { topicByName } from '../../metadata/metadata-image.ts'
 import type { Forwarding, TunnelEndpoint } from '../../rest/ports.ts'
 import type { KafkaSourceOptions } from '../../source/source-cluster.ts'
 import { linkEngine } from '../link-engine.ts'
 import type { Startup } from '../startup.ts'
+import { NodeCallService } from './node-call-service.ts'
+import { NodeCalls } from './node-calls.ts'
 import { type DestinationParts, openDestination } from './open-destination.ts'
-import { PeerCallService } from './peer-call-service.ts'
-import { PeerCalls } from './peer-calls.ts'
 
 const INBOX_TOPIC = '__lockstep_inbox'
 
@@ -36,7 +36,7 @@ const inboxConfigs: ReadonlyMap<string, string> = new Map([
 
 /** What is made hears of the cluster's metadata, behind the replicas. */
 export async function joinedLinks(
-  of: Omit<DestinationParts, 'coordinates' | 'fences' | 'peerLogs'> & {
+  of: Omit<DestinationParts, 'coordinates' | 'fences' | 'nodeLogs'> & {
     readonly forwarding: Forwarding
     readonly proposalSignatures: ProposalSignatures
     readonly observe: NonNullable<KafkaSourceOptions['observe']>
@@ -46,34 +46,34 @@ export async function joinedLinks(
   readonly engine: Engine
   readonly tunnels: ReadonlyMap<string, TunnelEndpoint>
   readonly destination: JoinedDestination
-  readonly peerCalls: PeerCallService
+  readonly nodeCalls: NodeCallService
 }> {
   const { controller, forwarding, settings } = of
   const stateLog = stateTopic(of)
   const coordinates = () => stateLog.leadership.term !== undefined
   await controller.subscribe(stateLog)
   const term = () => stateLog.leadership.term
-  const peers = new PeerCalls({ nodeId: settings.nodeId, image: () => controller.image, term, forwarding })
-  const peerLogs = new PeerLogs({ send: (node, requests) => peers.logs(node, requests) })
-  const destination = await openDestination({ ...of, peerLogs, coordinates, fences: () => engine.fences }, startup)
+  const nodes = new NodeCalls({ nodeId: settings.nodeId, image: () => controller.image, term, forwarding })
+  const nodeLogs = new NodeLogs({ send: (node, requests) => nodes.logs(node, requests) })
+  const destination = await openDestination({ ...of, nodeLogs, coordinates, fences: () => engine.fences }, startup)
   const statusLog = new NetworkTopicLog({
     ...of,
     ...ownTopic(of, { name: statusTopicName, configs: keptTopicConfigs }),
   })
-  const { engine, tunnels } = await linkEngine({ ...of, stateLog, statusLog, destination, peers })
-  return { engine, tunnels, destination, peerCalls: peerCallService(controller, { engine, destination }) }
+  const { engine, tunnels } = await linkEngine({ ...of, stateLog, statusLog, destination, nodes })
+  return { engine, tunnels, destination, nodeCalls: nodeCallService(controller, { engine, destination }) }
 }
 
-function peerCallService(
+function nodeCallService(
   controller: Pick<Controller, 'image'>,
   { engine, destination }: { readonly engine: Engine; readonly destination: JoinedDestination },
-): PeerCallService {
+): NodeCallService {
   const terms = new CoordinatorTerms(() => topicByName(controller.image, stateTopicName)?.partitions[0])
   const logs = new MirrorLogService({
     open: (topicId, partition) => destination.openLedLog(topicId, partition),
-    endingProblem: topicId => engine.peerService.endingProblem(topicId),
+    endingProblem: topicId => engine.nodeService.endingProblem(topicId),
   })
-  return new PeerCallService({ terms, engine: engine.peerService, logs })
+  return new NodeCallService({ terms, engine: engine.nodeService, logs })
 }
 
 type Parts = Parameters<typeof joinedLinks>[0]

@@ -2,7 +2,7 @@
 import type { ClusterMembership } from '../../controller/joined/cluster-membership.ts'
 import type { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
 import { stateTopicName } from '../../destination/state-topic.ts'
-import type { LinkEngine } from '../../link/engine-api.ts'
+import type { LinkEngine } from '../../link/api/engine-api.ts'
 import type { Engine } from '../../link/index.ts'
 import { type LockstepNode, lockstepNodes, restUrlOf } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'

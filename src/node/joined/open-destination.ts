@@ -9,10 +9,10 @@ import { GroupRequests } from '../../destination/joined/group-requests.ts'
 import { JoinedDestination } from '../../destination/joined/joined-destination.ts'
 import { JoinedFence } from '../../destination/joined/joined-fence.ts'
 import { MirrorReclaim, type MirrorReclaimOptions } from '../../destination/joined/mirror-reclaim.ts'
-import type { PeerLogs } from '../../destination/joined/peer-logs.ts'
+import type { NodeLogs } from '../../destination/joined/node-logs.ts'
 import { ProducerIdBarrier } from '../../destination/joined/producer-id-barrier.ts'
 import { TransactionAborts } from '../../destination/joined/transaction-aborts.ts'
-import type { WriteStatus } from '../../link/ports.ts'
+import type { WriteStatus } from '../../link/ports/index.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import type { BrokerConnections } from '../../replica/broker-connections.ts'
@@ -31,7 +31,7 @@ export interface DestinationParts {
   readonly statusOf: (topicId: string, topic: string) => WriteStatus
   /** Is this node the link coordinator, as far as the metadata say? */
   readonly coordinates: () => boolean
-  readonly peerLogs: Pick<PeerLogs, 'call'>
+  readonly nodeLogs: Pick<NodeLogs, 'call'>
   /** Looked up when it is needed: the engine is made with the destination. */
   readonly fences: () => Omit<MirrorReclaimOptions, 'fork'>
 }
@@ -41,12 +41,12 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   const { settings, controller, connections, replicas, clock, random, logger, fences } = parts
   const { nodeId: brokerId, kafka: file } = settings
   const image = () => controller.image
-  const questions = new BrokerClient(connections)
+  const client = new BrokerClient(connections)
   const hasAuthorizer = settings.authorizer !== allowAll
   // The file of a node that joins says of its authorizer what those of the other brokers say.
   const allowsIfNoAcl = file.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true'
   const security = hasAuthorizer ? { allowsIfNoAcl } : undefined
-  const fence = new JoinedFence({ brokerId, controller, questions, replicas, security, clock, logger })
+  const fence = new JoinedFence({ brokerId, controller, client, replicas, security, clock, logger })
   const fork = new EpochFork({ brokerId, controller, logger })
   const mirroredIds = (): bigint[] =>
     [...replicas.partitions]
@@ -55,7 +55,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   const barrier = new ProducerIdBarrier({ controller, mirroredIds, clock, logger })
   startup.onStop('producer id barrier', () => barrier.close())
   const destination = new JoinedDestination({
-    ...{ brokerId, file, controller, replicas, hasAuthorizer, random, fence, questions, peerLogs: parts.peerLogs },
+    ...{ brokerId, file, controller, replicas, hasAuthorizer, random, fence, client, nodeLogs: parts.nodeLogs },
     brokers: connections,
     transactions: new TransactionAborts({ image, brokers: connections }),
     reclaim: new MirrorReclaim({

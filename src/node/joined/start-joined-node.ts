@@ -43,12 +43,12 @@ import { joinedLinks, joinedWriteStatus, topicsOfNodes } from './joined-links.ts
 import { joinedHealth, joinedNodes } from './joined-nodes.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 import { membershipMetrics } from './membership-metrics.ts'
+import { NodeForwarding } from './node-forwarding.ts'
+import { checkNodeKey } from './node-key-check.ts'
 import { nodeSignatures } from './node-signatures.ts'
 import { openMembership } from './open-membership.ts'
 import { openPlacement, type Placement } from './open-placement.ts'
-import { PeerForwarding } from './peer-forwarding.ts'
-import { withPeerHealth } from './peer-health.ts'
-import { checkPeerKey } from './peer-key-check.ts'
+import { withOtherNodesHealth } from './other-nodes-health.ts'
 import { rejoinProgress } from './rejoin-progress.ts'
 
 const clock = systemClock
@@ -148,7 +148,7 @@ async function makeLinks({ settings, environment, startup }: Start, { controller
   const sources = sourceMetrics()
   const { ofRequests, ofProposals: proposalSignatures } = await nodeSignatures(settings)
   const { nodeId } = settings
-  const forwarding = new PeerForwarding({ nodeId, signatures: ofRequests, image: () => controller.image, clock })
+  const forwarding = new NodeForwarding({ nodeId, signatures: ofRequests, image: () => controller.image, clock })
   const ofNodes = { forwarding, proposalSignatures }
   const world = { observe: sources.observe, clock, random, logger }
   const ofLinks = { ...storage, ...ofNodes, ...world, settings, controller, statusOf }
@@ -228,7 +228,7 @@ async function serveRest(
     nodes: () => {
       const own = { notReady: health.notReadyReasons(), faults: health.faults() }
       const nodes = joinedNodes({ nodeId, version, image: controller.image, engine, ...own })
-      return withPeerHealth(nodes, nodeId, of.forwarding)
+      return withOtherNodesHealth(nodes, nodeId, of.forwarding)
     },
   })
   const ofBroker = [coordinators.metrics, quotaMetrics(of.quotas), of.placement.metrics, of.clientMetrics]
@@ -241,8 +241,8 @@ async function serveRest(
     ofMembership,
     storageMetrics(of),
   ]
-  const { forwarding, peerCalls, tunnels } = of
-  const application = { ...plain, engine, metrics, forwarding, peerCalls, tunnels }
+  const { forwarding, nodeCalls, tunnels } = of
+  const application = { ...plain, engine, metrics, forwarding, nodeCalls, tunnels }
   const restOptions = { ...settings, settings: settings.rest, application, controller, file, clock, logger }
   const restUrl = await startRest(restOptions, startup)
   plain.listensAt(restUrl)
@@ -253,7 +253,7 @@ async function serveRest(
 function startLinks({ settings, environment: { logger } }: Start, { engine, controller }: Links & Cluster) {
   engine.start().catch(error => logger.error('the link engine did not start', { error: messageOf(error) }))
   for (const warning of aclWarnings(settings, controller.image)) logger.warn(warning)
-  void checkPeerKey(settings, controller.image).then(({ problem, warning }) => {
+  void checkNodeKey(settings, controller.image).then(({ problem, warning }) => {
     if (problem !== undefined) logger.error('this node is incompatible with the other nodes', { problem })
     if (warning !== undefined) logger.warn('this node may be incompatible with the other nodes', { warning })
   })

@@ -1,9 +1,14 @@
 /** The kill switch's connection to the Kafka brokers of a joined cluster, as an ordinary admin client. */
 import { sleep, systemClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
-import { connectionSettings } from '../../link/configs/connection-settings.ts'
-import { parseLinkConfigs } from '../../link/configs/link-configs.ts'
-import { type SecretBox, type SourceCluster, type SourceConnectionSettings, SourceError } from '../../link/ports.ts'
+import { connectionSettings } from '../../link/config/connection-settings.ts'
+import { parseLinkConfigs } from '../../link/config/link-configs.ts'
+import {
+  type SecretBox,
+  type SourceCluster,
+  type SourceConnectionSettings,
+  SourceError,
+} from '../../link/ports/index.ts'
 import type { CallableApi } from '../../network/broker-connection.ts'
 import { ErrorCode, errorName, errorOf } from '../../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../protocol/messages/03-metadata.ts'

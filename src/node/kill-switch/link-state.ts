@@ -1,7 +1,7 @@
 /** Reads `__lockstep_state` from a Kafka broker, for the kill switch. */
 import { stateTopicName } from '../../destination/state-topic.ts'
-import { DesiredState } from '../../link/replay/desired-state.ts'
-import { decodeStateRecord } from '../../link/state-records/record-codec.ts'
+import { DesiredState } from '../../link/state/desired-state.ts'
+import { decodeStateRecord } from '../../link/state/records/record-codec.ts'
 import { isControl } from '../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../../protocol/batches/records-of.ts'

@@ -6,7 +6,7 @@
  */
 import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
 import { messageOf } from '../../core/errors.ts'
-import type { DesiredState } from '../../link/replay/desired-state.ts'
+import type { DesiredState } from '../../link/state/desired-state.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { isControl } from '../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'

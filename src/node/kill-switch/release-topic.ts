@@ -3,7 +3,7 @@
  * that is interrupted leaves a fenced topic, which the next run completes.
  */
 import { messageOf } from '../../core/errors.ts'
-import type { DesiredState } from '../../link/replay/desired-state.ts'
+import type { DesiredState } from '../../link/state/desired-state.ts'
 import type { AclEntry } from '../../metadata/acl.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { OffsetCommitApi } from '../../protocol/messages/08-offset-commit.ts'

@@ -1,7 +1,7 @@
 /** The kill switch's precondition: no Lockstep node is running. A running node would restore the write fence. */
 import { messageOf } from '../../core/errors.ts'
 import { stateTopicName } from '../../destination/state-topic.ts'
-import { SourceError } from '../../link/ports.ts'
+import { SourceError } from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { type HostCluster, type HostTopic, transientError } from './host-cluster.ts'
 

@@ -1,7 +1,7 @@
 /** Decides what the kill switch does to one topic. Pure. */
 import { allowAll, denyWrite, fenceConfigs } from '../../destination/joined/fence-values.ts'
-import type { MirrorRecord } from '../../link/state-records/mirror-record.ts'
-import { isOrdinaryLog } from '../../link/states/mirror-topic-state.ts'
+import type { MirrorRecord } from '../../link/state/records/mirror-record.ts'
+import { isOrdinaryLog } from '../../link/state/records/mirror-topic-state.ts'
 import { type AclEntry, aclKey } from '../../metadata/acl.ts'
 import type { HostTopic } from './host-cluster.ts'
 

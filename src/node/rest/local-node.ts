@@ -1,5 +1,5 @@
 /** What a node says of itself in `GET /nodes`; both kinds of node tell it. */
-import type { LinkEngine } from '../../link/engine-api.ts'
+import type { LinkEngine } from '../../link/api/engine-api.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 

@@ -5,7 +5,7 @@ import { ManualClock } from '../../core/clock.ts'
 import { seededRandom } from '../../core/random.ts'
 import { data } from '../fakes/fetches.ts'
 import { ReplicaCluster, TOPIC } from '../fakes/replica-cluster.ts'
-import { MirrorPartition } from '../mirror-partition.ts'
+import { MirrorWriter } from '../mirror-writer.ts'
 import { isAhead } from './log-position.ts'
 
 const BROKERS = [1, 2, 3]
@@ -25,10 +25,10 @@ async function replicated(t: TestContext) {
   const kill = async (...ids: number[]): Promise<void> => {
     for (const id of ids) await cluster.kill(id, 'process')
   }
-  const mirror = (): MirrorPartition => {
+  const mirror = (): MirrorWriter => {
     const replicas = cluster.replicas(1)
     ok(replicas)
-    return new MirrorPartition(replicas.lookupByName(TOPIC, 0), replicas)
+    return new MirrorWriter(replicas.lookupByName(TOPIC, 0), replicas)
   }
   const append = async (count: number): Promise<void> => {
     for (let index = 0; index < count; index++) {

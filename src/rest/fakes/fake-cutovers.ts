@@ -1,5 +1,5 @@
 /** Fixed cutover results for the tests of REST. */
-import type { CutoverView, LinkEngine } from '../../link/engine-api.ts'
+import type { CutoverView, LinkEngine } from '../../link/api/engine-api.ts'
 
 const completed: CutoverView = {
   state: 'COMPLETED',

@@ -16,8 +16,8 @@ import type {
   MirrorVerb,
   MirrorView,
   OwnedAclView,
-} from '../../link/engine-api.ts'
-import { EventLog } from '../../link/events/event-log.ts'
+} from '../../link/api/engine-api.ts'
+import { EventLog } from '../../link/views/event-log.ts'
 import type { RestContext } from '../context.ts'
 import { noLogin, openAccess } from '../ports.ts'
 import { fakeAcls, fakeCluster, fakeGroups, fakeNodes } from './fake-cluster.ts'

@@ -4,7 +4,7 @@ import type {
   SourceTopicsApi,
   SourceTopicView,
   TopicExplanation,
-} from '../../link/source-topics-api.ts'
+} from '../../link/api/source-topics-api.ts'
 
 export class FakeSourceTopics implements SourceTopicsApi {
   rows: SourceTopicView[] = []

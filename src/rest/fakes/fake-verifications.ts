@@ -1,11 +1,11 @@
 /** Verifications that end when a test says so. */
-import { linkError } from '../../link/errors.ts'
+import { linkError } from '../../link/api/errors.ts'
 import type {
   VerificationsApi,
   VerificationView,
   VerifiedPartitionView,
   VerifyRequest,
-} from '../../link/verification-api.ts'
+} from '../../link/api/verification-api.ts'
 
 export class FakeVerifications implements VerificationsApi {
   readonly requests: VerifyRequest[] = []

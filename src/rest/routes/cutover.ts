@@ -1,5 +1,5 @@
 /** A link's cutover: check readiness, begin, describe and abort. */
-import type { CutoverRequest, CutoverView } from '../../link/engine-api.ts'
+import type { CutoverRequest, CutoverView } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { CutoverBody, CutoverData, ReadinessData } from '../schemas/cutover.ts'

@@ -1,6 +1,6 @@
 /** `GET …/events`: what happens to links and mirrors as server-sent events, resumable, bounded. */
 import { Type } from 'typebox'
-import { type LinkEngineEvent as EngineEvent, everythingKept, type NumberedEvent } from '../../link/engine-api.ts'
+import { type LinkEngineEvent as EngineEvent, everythingKept, type NumberedEvent } from '../../link/api/engine-api.ts'
 import { admit, isAllowed, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { restError } from '../errors.ts'
 import { EventStream, type ServerSentEvent } from '../event-stream.ts'

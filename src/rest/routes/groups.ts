@@ -1,6 +1,6 @@
 /** Groups that a link keeps in step, and its tasks (our own additions): list, adopt, run now. */
 import { Type } from 'typebox'
-import type { GroupOffsetView } from '../../link/engine-api.ts'
+import type { GroupOffsetView } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { commonErrors, LinkParams, listOf } from '../schemas/envelope.ts'

@@ -1,5 +1,5 @@
 /** Builds the catch-up and lag history fields for the link and mirror routes. */
-import type { LagHistoryApi } from '../../link/engine-api.ts'
+import type { LagHistoryApi } from '../../link/api/engine-api.ts'
 import type { CatchUp, LagSample } from '../schemas/lag.ts'
 
 export function lagFieldsOf(

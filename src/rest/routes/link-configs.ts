@@ -1,6 +1,6 @@
 /** Properties of links. */
 import { Type } from 'typebox'
-import type { AlterLinkReport, LinkConfigChange, LinkConfigView } from '../../link/engine-api.ts'
+import type { AlterLinkReport, LinkConfigChange, LinkConfigView } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { restError } from '../errors.ts'
 import { alterCluster, describeCluster } from '../ports.ts'

@@ -1,5 +1,5 @@
 /** The definition of a link. Even reading needs ALTER, because it shows user names and the locations of secrets. */
-import type { LinkDefinition } from '../../link/engine-api.ts'
+import type { LinkDefinition } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { alterCluster } from '../ports.ts'
 import { commonErrors, LinkParams } from '../schemas/envelope.ts'

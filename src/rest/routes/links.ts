@@ -1,7 +1,7 @@
 /** Link operations. */
 import { Type } from 'typebox'
 import { uuidToHex } from '../../core/uuid.ts'
-import type { CreateLinkRequest, LinkView } from '../../link/engine-api.ts'
+import type { CreateLinkRequest, LinkView } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { ClusterParams, commonErrors, Flag, LinkParams, listOf } from '../schemas/envelope.ts'

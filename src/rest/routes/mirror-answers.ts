@@ -1,5 +1,5 @@
 /** Mirrors and outcomes of verbs in the words of REST; called by the mirror routes. */
-import type { AlterMirrorRow, MirrorLagView, MirrorView } from '../../link/engine-api.ts'
+import type { AlterMirrorRow, MirrorLagView, MirrorView } from '../../link/api/engine-api.ts'
 import type { AlterMirrorsAnswer, MirrorData } from '../schemas/mirrors.ts'
 
 /** KafkaMirrorData. */

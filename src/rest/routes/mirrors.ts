@@ -8,7 +8,7 @@ import {
   mirrorActionOptions,
   mirrorActions,
 } from '../../core/mirror-actions.ts'
-import type { CreateMirrorRequest, MirrorSelection, MirrorVerb, MirrorView } from '../../link/engine-api.ts'
+import type { CreateMirrorRequest, MirrorSelection, MirrorVerb, MirrorView } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { restError } from '../errors.ts'
 import { alterCluster, describeCluster } from '../ports.ts'

@@ -1,6 +1,6 @@
 /** Answers of a source that is under test: waited for while the clock runs, and refused in the way that is expected. */
 import assert from 'node:assert/strict'
-import { SourceError, type SourceFailure } from '../../link/ports.ts'
+import { SourceError, type SourceFailure } from '../../link/ports/index.ts'
 
 /** For `rejects`: a SourceError of this kind. */
 export const failure = (expected: SourceFailure, message: RegExp) => (error: unknown) => {

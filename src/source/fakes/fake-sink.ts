@@ -1,6 +1,6 @@
 /** A mirror partition in memory: takes what the fetcher brings and records every call; tests decide how it answers. */
 import type { Uuid } from '../../core/uuid.ts'
-import type { FetchedBatches, FetchPosition, FetchSink, FetchTrouble, SinkDecision } from '../../link/ports.ts'
+import type { FetchedBatches, FetchPosition, FetchSink, FetchTrouble, SinkDecision } from '../../link/ports/index.ts'
 import { ENTRY_BYTES } from './fake-fetch.ts'
 
 export class FakeSink implements FetchSink {

@@ -1,5 +1,5 @@
 /** Compares histories before the first fetch after a connect or leader change (KIP-320): the fetch slots run it, the sinks judge the answers. */
-import type { SinkDecision } from '../../link/ports.ts'
+import type { SinkDecision } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { BrokerPool } from '../broker-pool.ts'

@@ -1,6 +1,6 @@
 /** What a fetch asks and how its answer is read, partition by partition; the fetch slots and their sessions use it. Pure. */
 import { offsetFromWire } from '../../core/offset.ts'
-import type { FetchedBatches } from '../../link/ports.ts'
+import type { FetchedBatches } from '../../link/ports/index.ts'
 import type { FetchResponse } from '../../protocol/messages/01-fetch.ts'
 import type { PartitionFetch, Route } from './partition-fetch.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Uuid } from '../../core/uuid.ts'
-import type { FetchTrouble } from '../../link/ports.ts'
+import type { FetchTrouble } from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { FakeSink } from '../fakes/fake-sink.ts'
 import { startBench } from '../fakes/fetch-bench.ts'

@@ -1,6 +1,6 @@
 /** Chooses the version of a Fetch request; the fetch slots call it. */
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
-import { SourceError } from '../../link/ports.ts'
+import { SourceError } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { FetchApi } from '../../protocol/messages/01-fetch.ts'
 

@@ -3,7 +3,7 @@ import { Backoff } from '../../core/backoff.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Random } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { FetchSink, SinkDecision } from '../../link/ports.ts'
+import type { FetchSink, SinkDecision } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import type { Backlog } from './read-ahead.ts'
 

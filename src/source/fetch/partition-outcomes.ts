@@ -2,7 +2,7 @@
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { FetchPosition, FetchTrouble, SinkDecision, SourceError } from '../../link/ports.ts'
+import type { FetchPosition, FetchTrouble, SinkDecision, SourceError } from '../../link/ports/index.ts'
 import { errorName } from '../../protocol/errors.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../source-error-of.ts'
 import type { SourcePartitions } from '../source-partitions.ts'

@@ -3,7 +3,7 @@
  * the start of each range is estimated. Overlaps are dropped and shortfalls are fetched, so a wrong estimate costs only
  * time: the sink receives what a sequential fetch at its own position would return.
  */
-import type { FetchedBatches } from '../../link/ports.ts'
+import type { FetchedBatches } from '../../link/ports/index.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import type { BackfillShare } from './backfill-window.ts'
 

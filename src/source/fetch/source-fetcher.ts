@@ -3,7 +3,13 @@ import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import type { FetchSink, SourceConnectionSettings, SourceError, SourceFetcher, SourceTopic } from '../../link/ports.ts'
+import type {
+  FetchSink,
+  SourceConnectionSettings,
+  SourceError,
+  SourceFetcher,
+  SourceTopic,
+} from '../../link/ports/index.ts'
 import type { BrokerPool } from '../broker-pool.ts'
 import type { MetadataResult } from '../metadata-request.ts'
 import { sourceErrorForCode } from '../source-error-of.ts'

@@ -3,7 +3,7 @@
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { parseJaas } from '../../core/jaas.ts'
-import { isSealed, type SecretBox, SecretBoxError, type SecurityTexts, SourceError } from '../../link/ports.ts'
+import { isSealed, type SecretBox, SecretBoxError, type SecurityTexts, SourceError } from '../../link/ports/index.ts'
 import { type ClientMechanism, LoginImpossible } from '../../network/login/client-exchange.ts'
 import { type ClientTls, verifiesHost } from '../../network/tls/client-tls.ts'
 import { loadTlsMaterial } from '../../network/tls/tls-material.ts'

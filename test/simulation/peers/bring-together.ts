@@ -1,6 +1,6 @@
 // What an operator does who finds the two sides in whatever state after an outage, until every topic has one writer and a mirror that is the same. Throws where that does not lead there.
 import { deepEqual } from 'node:assert/strict'
-import type { MirrorVerb } from '../../../src/link/engine-api.ts'
+import type { MirrorVerb } from '../../../src/link/api/engine-api.ts'
 import { mirrorRequest } from '../../../src/link/fakes/engine-world.ts'
 import { ask, relink } from './peer-actions.ts'
 import { keyOf } from './peer-clients.ts'

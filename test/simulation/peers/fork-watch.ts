@@ -1,5 +1,5 @@
 // Watches that there are never two writable copies while the sides can talk, unless an operator split them: by a failover or a promote outside of a reverse, or by one while the other side could not be asked. And that every fork is recorded.
-import type { MirrorVerb } from '../../../src/link/engine-api.ts'
+import type { MirrorVerb } from '../../../src/link/api/engine-api.ts'
 import type { PeersWorld } from './peers-world.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'
 

@@ -1,6 +1,6 @@
 // Watches that nothing is lost without a word: what a restore cuts off is exported, or counted to the record before it goes.
 
-import { decodeStateRecord } from '../../../src/link/state-records/record-codec.ts'
+import { decodeStateRecord } from '../../../src/link/state/records/record-codec.ts'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
 import { keyOf, type PeerClients } from './peer-clients.ts'

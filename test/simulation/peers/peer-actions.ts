@@ -1,5 +1,5 @@
 // What happens between the two sides at random: operators change roles, clients write and read, links go and come back, processes die, disks and the network misbehave.
-import type { MirrorVerb } from '../../../src/link/engine-api.ts'
+import type { MirrorVerb } from '../../../src/link/api/engine-api.ts'
 import { soundDisk } from '../simulated-process.ts'
 import type { PeersRun } from './peers-run.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'

@@ -9,7 +9,7 @@ import { openToAll, quorumConnections } from '../../../src/controller/joined/quo
 import { systemClock } from '../../../src/core/clock.ts'
 import { silentLogger } from '../../../src/core/logger.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
-import { DistantLog } from '../../../src/destination/joined/distant-log.ts'
+import { KafkaBrokerLog } from '../../../src/destination/joined/kafka-broker-log.ts'
 import { JoinedFence } from '../../../src/destination/joined/joined-fence.ts'
 import { lockstepEndpoint } from '../../../src/metadata/lockstep-nodes.ts'
 import { topicByName } from '../../../src/metadata/metadata-image.ts'
@@ -39,7 +39,7 @@ const authorizer = {
 interface Node {
   readonly client: JoinedClient
   readonly fence: JoinedFence
-  readonly questions: BrokerClient
+  readonly brokerClient: BrokerClient
 }
 
 interface Stage {
@@ -87,11 +87,11 @@ async function startNode(cluster: KafkaCluster, nodeId: number): Promise<Node> {
   const image = () => controller.image
   const open = quorumConnections({ clientId: 'lockstep', security: openToAll, clock: systemClock, timeoutMs: 30_000 })
   const connections = await opened.add(Promise.resolve(new ClusterConnections({ listener: 'PLAINTEXT', open, image })))
-  const questions = new BrokerClient(connections)
+  const brokerClient = new BrokerClient(connections)
   const fence = new JoinedFence({
     brokerId: nodeId,
     controller,
-    questions,
+    client: brokerClient,
     replicas: {
       lookup: () => {
         throw new Error('this node leads nothing')
@@ -102,7 +102,7 @@ async function startNode(cluster: KafkaCluster, nodeId: number): Promise<Node> {
     logger: silentLogger,
   })
   await controller.subscribe(fence)
-  return { client, fence, questions }
+  return { client, fence, brokerClient }
 }
 
 async function createMirror({ client, fence }: Node, name: string): Promise<void> {
@@ -173,9 +173,9 @@ test('a transaction that is open in a log which a broker leads is aborted throug
     ok(partition)
     return partition
   }, patience)
-  const of = { topic: 'plain', partition: 0, placed, questions: other.questions }
+  const of = { topic: 'plain', partition: 0, placed, brokerClient: other.brokerClient }
   const log = await eventually(async () => {
-    const opened = await DistantLog.open(of)
+    const opened = await KafkaBrokerLog.open(of)
     strictEqual(opened.openTransactions().length, 1)
     return opened
   }, patience)

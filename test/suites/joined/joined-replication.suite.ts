@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { type BatchInput, buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
-import type { MirrorPartition } from '../../../src/replica/mirror-partition.ts'
+import type { MirrorWriter } from '../../../src/replica/mirror-writer.ts'
 import { eventually } from '../../eventually.ts'
 import { JavaDriver } from '../../java/driver.ts'
 import { JoinedReplicaNode } from '../../joined-replica-node.ts'
@@ -121,7 +121,7 @@ function batch(baseOffset: number, count: number, more: Partial<BatchInput> = {}
 }
 
 /** Appends one batch after the other. */
-async function mirrored(mirror: MirrorPartition, batches: readonly Buffer[]): Promise<void> {
+async function mirrored(mirror: MirrorWriter, batches: readonly Buffer[]): Promise<void> {
   for (const one of batches) {
     const { logEndOffset: endOffset, leaderEpoch } = mirror.state()
     await mirror.append(one, { endOffset, leaderEpoch })

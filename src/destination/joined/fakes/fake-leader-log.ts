@@ -1,6 +1,6 @@
 /** A topic of Lockstep that another broker leads, as its readers fetch it; for tests of what follows such topics. */
 
-import type { StateRecord } from '../../../link/ports.ts'
+import type { StateRecord } from '../../../link/ports/index.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import type { ListOffsetsRequest } from '../../../protocol/messages/02-list-offsets.ts'
 import type { FetchConnections } from '../committed-reader.ts'

@@ -11,7 +11,7 @@ import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../../protocol/batches/control-batch.ts'
 import type { RecordInput } from '../../../protocol/batches/record-encoder.ts'
 import { recordsOf } from '../../../protocol/batches/records-of.ts'
-import type { OpenTransaction } from '../../ports.ts'
+import type { OpenTransaction } from '../../ports/index.ts'
 
 /** What waits for a free offset. The functions here remove what they write. */
 export interface PendingRepairs {

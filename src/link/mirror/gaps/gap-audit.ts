@@ -1,7 +1,7 @@
 /** One comparison of a mirror partition with its source, to find what offset gaps hide. Changes nothing. */
 import type { Uuid } from '../../../core/uuid.ts'
-import { askBounds, type BothCopies, lastBatchBelow } from '../compare-batches.ts'
-import { isSameTopicId } from '../topic-identity.ts'
+import { askBounds, type BothCopies, lastBatchBelow } from '../partition/compare-batches.ts'
+import { isSameTopicId } from '../partition/topic-identity.ts'
 import { type AuditedCopies, LogScan } from './log-scan.ts'
 import { findLostMarkers, type LostMarkers } from './lost-markers.ts'
 import { findLostTombstones, type LostTombstones } from './lost-tombstones.ts'

@@ -1,5 +1,5 @@
 /** What the history of a mirror says about lost markers and lost tombstones. Keys are user data and never appear. */
-import type { OpenTransaction } from '../../ports.ts'
+import type { OpenTransaction } from '../../ports/index.ts'
 
 const listedMax = 20
 

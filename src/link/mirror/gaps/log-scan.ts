@@ -3,9 +3,9 @@ import { setImmediate as yieldThread } from 'node:timers/promises'
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { verifyBatch } from '../../../protocol/batches/verify-batch.ts'
-import type { SourceCluster } from '../../ports.ts'
-import type { ReadBatch } from '../../verification/batch-reader.ts'
-import { askBounds, type BothCopies } from '../compare-batches.ts'
+import type { SourceCluster } from '../../ports/index.ts'
+import type { ReadBatch } from '../partition/batch-reader.ts'
+import { askBounds, type BothCopies } from '../partition/compare-batches.ts'
 
 export interface AuditedCopies extends BothCopies {
   readonly source: SourceCluster

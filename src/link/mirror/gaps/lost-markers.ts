@@ -5,8 +5,8 @@
  * producer's next marker may belong to a later transaction, and following it could commit aborted records.
  */
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
-import type { OpenTransaction } from '../../ports.ts'
-import { markerOf } from '../../verification/batch-reader.ts'
+import type { OpenTransaction } from '../../ports/index.ts'
+import { markerOf } from '../partition/batch-reader.ts'
 import { FreeOffsets, type LogScan } from './log-scan.ts'
 
 export interface LostMarkers {

@@ -7,7 +7,7 @@
 import { crc32 } from 'node:zlib'
 import { type BatchHeader, isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
 import { recordsIn } from '../../../protocol/batches/records-of.ts'
-import { markerOf, type ReadBatch } from '../../verification/batch-reader.ts'
+import { markerOf, type ReadBatch } from '../partition/batch-reader.ts'
 import { FreeOffsets, type LogScan } from './log-scan.ts'
 
 export interface LostTombstones {

@@ -1,0 +1,154 @@
+/**
+ * A partition that a Kafka broker leads, an ordinary one or a mirror's whose node is dead: looked at and ended over the network, by
+ * Kafka's own means. Opened by the joined destination for stops and restores; nothing is mirrored into it.
+ */
+import type { BrokerClient } from '../../client/broker-client.ts'
+import { hasErrorCode } from '../../client/broker-error.ts'
+import type { ProducerState } from '../../client/partition-requests.ts'
+import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
+import type { PartitionImage } from '../../metadata/metadata-image.ts'
+import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { isThinned } from '../compaction-traces.ts'
+
+type Client = Pick<
+  BrokerClient,
+  'highWatermark' | 'logEnd' | 'logStart' | 'producerStates' | 'abortTransaction' | 'readBatches' | 'topicConfig'
+>
+
+export interface KafkaBrokerLogOptions {
+  readonly topic: string
+  readonly partition: number
+  readonly placed: Pick<PartitionImage, 'leader' | 'leaderEpoch'>
+  readonly client: Client
+}
+
+/** What was there when it was opened, or after the last abort. */
+export class KafkaBrokerLog implements MirrorLog {
+  readonly capabilities = { truncate: false, startAnywhere: false, resetProducers: false }
+  readonly #o: KafkaBrokerLogOptions
+  #state: MirrorLogState
+  #producers: readonly ProducerState[]
+
+  private constructor(options: KafkaBrokerLogOptions, state: MirrorLogState, producers: readonly ProducerState[]) {
+    this.#o = options
+    this.#state = state
+    this.#producers = producers
+  }
+
+  /** Rejects where its leader does not answer. */
+  static async open(options: KafkaBrokerLogOptions): Promise<KafkaBrokerLog> {
+    return new KafkaBrokerLog(options, await stateOf(options), await producersOf(options))
+  }
+
+  state(): MirrorLogState {
+    return this.#state
+  }
+
+  async refresh(): Promise<MirrorLogState> {
+    this.#state = await stateOf(this.#o)
+    return this.#state
+  }
+
+  async reclaim(): Promise<void> {}
+
+  append(): Promise<MirrorLogState> {
+    return this.#refuse()
+  }
+
+  /** An empty log of a Kafka broker begins where it begins. */
+  async startAt(): Promise<MirrorLogState> {
+    return this.#state
+  }
+
+  async raiseLogStart(): Promise<MirrorLogState> {
+    return this.#state
+  }
+
+  truncateTo(): Promise<MirrorLogState> {
+    return this.#refuse()
+  }
+
+  openTransactions(): readonly OpenTransaction[] {
+    return this.#producers.flatMap(({ producerId, producerEpoch, transactionStart: firstOffset }) =>
+      firstOffset === undefined ? [] : [{ producerId, producerEpoch, firstOffset }],
+    )
+  }
+
+  /** The leader appends the markers, as for a coordinator; resolves when they are replicated. */
+  async abortOpenTransactions(): Promise<readonly OpenTransaction[]> {
+    const { client, placed, topic, partition } = this.#o
+    const open = this.openTransactions()
+    for (const producer of this.#producers)
+      if (producer.transactionStart !== undefined)
+        await client.abortTransaction(placed.leader, { topic, partition, producer }).catch(error => {
+          // The release aborts the transaction after it has removed the missing replicas.
+          if (!hasErrorCode(error, ErrorCode.NOT_ENOUGH_REPLICAS)) throw error
+        })
+    this.#state = await stateOf(this.#o)
+    this.#producers = await producersOf(this.#o)
+    return open
+  }
+
+  /** A Kafka leader rejects a marker with a lower epoch. Only its followers accept one. */
+  resetProducers(): Promise<void> {
+    return this.#refuse()
+  }
+
+  async lastBatch(): Promise<undefined> {
+    return undefined
+  }
+
+  /** What is below the high watermark. */
+  async readBatches(range: { readonly offset: number; readonly maxBytes: number }): Promise<Buffer> {
+    const { client, placed, topic, partition } = this.#o
+    const batches = await client.readBatches(placed.leader, { topic, partition, ...range })
+    // Rejects while the leader withholds its high watermark: an empty response then does not prove an offset gap.
+    if (batches.length === 0) await client.highWatermark(placed.leader, topic, partition)
+    return batches
+  }
+
+  async compactedTo(): Promise<number> {
+    const { client, placed, topic } = this.#o
+    const policy = (await client.topicConfig(placed.leader, topic, 'cleanup.policy')) ?? ''
+    return policy.includes('compact') && (await isThinned(this)) ? this.#state.logEndOffset : 0
+  }
+
+  /** Of those that the leader remembers; it forgets who has written nothing for a day. */
+  producerIdMax(): bigint {
+    let max = -1n
+    for (const { producerId } of this.#producers) if (producerId > max) max = producerId
+    return max
+  }
+
+  producerIds(): readonly bigint[] {
+    return this.#producers.filter(hasProducerState).map(({ producerId }) => producerId)
+  }
+
+  retentionBytesAtRisk(): Promise<number> {
+    return this.#refuse()
+  }
+
+  /** What its leader lets others read is replicated. */
+  async flush(): Promise<void> {}
+
+  #refuse(): Promise<never> {
+    const { topic, partition, placed } = this.#o
+    return Promise.reject(new MirrorLogConflict(`broker ${placed.leader} leads ${topic}-${partition}`))
+  }
+}
+
+async function stateOf({ client, placed, topic, partition }: KafkaBrokerLogOptions): Promise<MirrorLogState> {
+  const { leader, leaderEpoch } = placed
+  const logStartOffset = await client.logStart(leader, topic, partition)
+  const highWatermark = await client.highWatermark(leader, topic, partition).catch(error => {
+    // A leader that was elected below min.insync.replicas withholds its high watermark until a replica returns (KIP-207).
+    if (!hasErrorCode(error, ErrorCode.OFFSET_NOT_AVAILABLE)) throw error
+    return client.logEnd(leader, topic, partition)
+  })
+  const isEmpty = logStartOffset === highWatermark
+  return { logStartOffset, logEndOffset: highWatermark, highWatermark, leaderEpoch, isEmpty }
+}
+
+const producersOf = ({ client, placed, topic, partition }: KafkaBrokerLogOptions): Promise<ProducerState[]> =>
+  client.producerStates(placed.leader, topic, partition)

@@ -1,0 +1,80 @@
+/** Cutovers and readiness reports as REST sees them. Part of the engine's API. */
+import type { MirrorSelection } from './engine-words.ts'
+
+export const cutoverStates = [
+  'PREPARING',
+  'BLOCKING',
+  'DRAINING',
+  'PROMOTING',
+  'COMPLETED',
+  'ROLLING_BACK',
+  'ROLLED_BACK',
+] as const
+export type CutoverState = (typeof cutoverStates)[number]
+
+/** An ACL that the source already had is not created, so a rollback does not delete it. */
+export interface CutoverTopic {
+  readonly mirrorTopic: string
+  readonly sourceTopic: string
+  readonly createsDeny: boolean
+  readonly createsAllow: boolean
+}
+
+export interface CutoverRecord {
+  readonly state: CutoverState
+  /** Null if the topics were selected by name. */
+  readonly pattern: string | null
+  readonly topics: readonly CutoverTopic[]
+  readonly blocksWrites: boolean
+  readonly quietPeriodMs: number
+  readonly startTimeMs: number
+  readonly deadlineMs: number
+  /** When the write block began or, without one, when the last write was observed. */
+  readonly writesEndedMs: number
+  /** When the last mirror stopped, or -1. */
+  readonly writableMs: number
+  /** -1 if the source was not checked. */
+  readonly strandedRecords: number
+  readonly rollbackReason: string | null
+  readonly warnings: readonly string[]
+}
+
+export interface CutoverRequest {
+  readonly selection: MirrorSelection
+  readonly blockWrites?: boolean | undefined
+  /** The source's allow.everyone.if.no.acl.found, which Kafka does not report. */
+  readonly sourceAllowsEveryone?: boolean | undefined
+  /** Warnings also make the link not ready. */
+  readonly strict?: boolean | undefined
+  readonly maxLagMs?: number | undefined
+  readonly quietPeriodMs?: number | undefined
+  readonly timeoutMs?: number | undefined
+}
+
+export interface Finding {
+  readonly status: 'INFO' | 'WARNING' | 'FAILED'
+  readonly subject: string
+  readonly message: string
+}
+
+export interface Readiness {
+  readonly ready: boolean
+  readonly checkedTimeMs: number
+  readonly topics: string[]
+  readonly checks: { name: string; status: Finding['status'] | 'PASSED'; findings: Finding[] }[]
+}
+
+export interface CutoverView extends Omit<CutoverRecord, 'topics'> {
+  readonly waitingFor: string | undefined
+  readonly topics: readonly { readonly mirrorTopic: string; readonly endOffsets: number[] }[]
+}
+
+export interface CutoversApi {
+  check(link: string, request: CutoverRequest): Promise<Readiness>
+  /** Idempotent: returns the cutover of the same selection if it is in progress, or has left nothing to do. */
+  begin(link: string, request: CutoverRequest): Promise<CutoverView>
+  /** The link's last cutover. */
+  describe(link: string): CutoverView
+  /** Begins a rollback. It has no effect once the promote has begun. */
+  abort(link: string): Promise<CutoverView>
+}

@@ -1,0 +1,90 @@
+/** What other nodes said last of the partitions that they lead; the link coordinator asks them all now and then. Read by the views. */
+import type { Clock, Timer } from '../../core/clock.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Logger } from '../../core/logger.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { ClusterNodes, PartitionReport } from '../api/node-api.ts'
+
+export interface NodeReportsOptions {
+  readonly nodes?: ClusterNodes | undefined
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+const PERIOD_MS = 2000
+/** What was said longer ago tells nothing of the present. */
+const FRESH_MS = 10_000
+
+interface Known {
+  readonly report: PartitionReport
+  readonly atMs: number
+}
+
+export class NodeReports {
+  readonly #o: NodeReportsOptions
+  readonly #known = new Map<string, Known>()
+  /** Nodes that are being asked. */
+  readonly #asking = new Map<number, Promise<void>>()
+  /** Why nodes did not answer, as it was logged. */
+  readonly #troubles = new Map<number, string>()
+  #timer: Timer | undefined
+
+  constructor(options: NodeReportsOptions) {
+    this.#o = options
+  }
+
+  /** As its leader said in the last seconds; undefined = it did not. */
+  of(topicId: Uuid, partition: number): PartitionReport | undefined {
+    const known = this.#known.get(nameOf(topicId, partition))
+    return known && this.#o.clock.monotonicMs() - known.atMs <= FRESH_MS ? known.report : undefined
+  }
+
+  told(reports: readonly PartitionReport[]): void {
+    const atMs = this.#o.clock.monotonicMs()
+    for (const report of reports) this.#known.set(nameOf(report.topicId, report.partition), { report, atMs })
+  }
+
+  /** Asks all nodes again and again; idempotent. */
+  start(): void {
+    if (this.#o.nodes === undefined || this.#timer) return
+    this.#look(this.#o.nodes)
+  }
+
+  /** Forgets everything; resolves when nobody is being asked. */
+  async stop(): Promise<void> {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#known.clear()
+    await Promise.all(this.#asking.values())
+  }
+
+  #look(nodes: ClusterNodes): void {
+    this.#timer = this.#o.clock.after(PERIOD_MS, () => this.#look(nodes))
+    const nowMs = this.#o.clock.monotonicMs()
+    for (const [name, { atMs }] of this.#known) if (nowMs - atMs > FRESH_MS) this.#known.delete(name)
+    for (const node of nodes.all()) {
+      // A node that is slow to answer is not asked twice.
+      if (this.#asking.has(node)) continue
+      this.#asking.set(
+        node,
+        this.#ask(nodes, node).finally(() => this.#asking.delete(node)),
+      )
+    }
+  }
+
+  /** A node that does not answer leaves its figures unknown; that is no error. */
+  async #ask(nodes: ClusterNodes, node: number): Promise<void> {
+    try {
+      const reports = await nodes.engine(node).reports()
+      if (this.#timer) this.told(reports)
+      this.#troubles.delete(node)
+    } catch (error) {
+      const trouble = messageOf(error)
+      if (this.#troubles.get(node) !== trouble)
+        this.#o.logger.warn('could not fetch the metrics of another node', { node, trouble })
+      this.#troubles.set(node, trouble)
+    }
+  }
+}
+
+const nameOf = (topicId: Uuid, partition: number): string => `${topicId}-${partition}`

@@ -1,0 +1,68 @@
+/** Other nodes as the link coordinator uses them: what they fetch is ended and held by it, what they say is kept. Nothing to do where there are none. Made by the engine. */
+import { randomUuid } from '../../core/uuid.ts'
+import type { MirrorRef, PartitionReport } from '../api/node-api.ts'
+import { NodeReports, type NodeReportsOptions } from './node-reports.ts'
+
+export interface OtherNodesOptions extends NodeReportsOptions {
+  /** Everything below it in the state is known here. */
+  readonly position: () => number
+}
+
+/** How long a node that is asked to hold holds, if it hears nothing more; longer than a durable write may take. */
+const LEASE_MS = 60_000
+/** By then what is decided while others hold must be on its way. */
+const DECIDED_MS = 20_000
+
+export class OtherNodes {
+  readonly reports: NodeReports
+  readonly #o: OtherNodesOptions
+
+  constructor(options: OtherNodesOptions) {
+    this.#o = options
+    this.reports = new NodeReports(options)
+  }
+
+  /** Resolves when no other node fetches the mirror any more, by what is decided now; rejects where one is not known not to. */
+  async stopFetching(mirror: MirrorRef): Promise<void> {
+    const { nodes, position } = this.#o
+    if (!nodes) return
+    const decided = position()
+    const stopped = nodes.leading(mirror.topicId).map(node => nodes.engine(node).stopFetching(mirror, decided))
+    this.#told(await Promise.all(stopped))
+  }
+
+  /** Nothing is fetched by other nodes from when it resolves until `release` is called. */
+  async holdFetching(mirror: MirrorRef): Promise<HeldNodes> {
+    const { nodes, position, clock } = this.#o
+    const leaders = nodes?.leading(mirror.topicId) ?? []
+    const id = randomUuid()
+    const untilMs = clock.monotonicMs() + DECIDED_MS
+    // Not waited for: whoever does not hear it lets go by itself.
+    const release = () => {
+      for (const node of leaders)
+        nodes
+          ?.engine(node)
+          .releaseFetching(mirror, id)
+          .catch(() => {})
+    }
+    try {
+      const hold = { id, leaseMs: LEASE_MS }
+      const held = leaders.map(node => nodes?.engine(node).holdFetching(mirror, position(), hold) ?? [])
+      this.#told(await Promise.all(held))
+    } catch (error) {
+      release()
+      throw error
+    }
+    return { release, lasts: () => leaders.length === 0 || clock.monotonicMs() < untilMs }
+  }
+
+  #told(answers: readonly (readonly PartitionReport[])[]): void {
+    for (const reports of answers) this.reports.told(reports)
+  }
+}
+
+export interface HeldNodes {
+  readonly release: () => void
+  /** Is there time enough to decide something that relies on it? */
+  readonly lasts: () => boolean
+}

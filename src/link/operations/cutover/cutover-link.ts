@@ -1,0 +1,33 @@
+/** What the readiness checks and the steps of a cutover use of one running link. */
+import type { Clock } from '../../../core/clock.ts'
+import type { Finding } from '../../api/cutover-api.ts'
+import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import type { Destination, SourceCluster } from '../../ports/index.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+
+export interface CutoverLink {
+  readonly source: SourceCluster
+  readonly destination: Destination
+  readonly configs: LinkConfigs
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  /** The selected mirrors that exist. */
+  readonly mirrors: readonly MirrorRecord[]
+  /** Promotes those that are not stopped, together. */
+  promote(options: { validateOnly: boolean }): Promise<AlterMirrorRow[]>
+}
+
+/** A fault that waiting cannot fix. The cutover rolls back at once. */
+export class CutoverFailure extends Error {}
+
+export const hasBegunToStop = ({ state, stopping }: MirrorRecord): boolean =>
+  state === 'PENDING_STOPPED' || state === 'STOPPED' || stopping !== undefined
+
+export const sourceTopicsOf = ({ mirrors }: CutoverLink): string[] => mirrors.map(({ sourceTopic }) => sourceTopic)
+
+export const finding = (status: Finding['status'], subject: string, message: string): Finding => ({
+  status,
+  subject,
+  message,
+})

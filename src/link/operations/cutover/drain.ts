@@ -1,0 +1,148 @@
+/**
+ * Decides when a cutover may promote: the source's logs and synced offsets have been quiet for the quiet period, the
+ * mirrors have every record, and the last batches are equal. After a restart, the observation starts again.
+ */
+
+import { mapBounded } from '../../../core/bounded-work.ts'
+import { isControl } from '../../../protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import type { CutoverRecord } from '../../api/cutover-api.ts'
+import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
+import { CutoverFailure, type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
+import { readingGroups } from './source-groups.ts'
+import { checkBlock } from './write-block.ts'
+
+type EndOffsets = ReadonlyMap<string, readonly number[]>
+
+/** A Produce request that was authorized just before the block may be appended this much later. */
+const IN_FLIGHT_MS = 2000
+const PARTITIONS_AT_ONCE = 256
+const READ_BYTES = 64 * 1024
+
+export class Drain {
+  /** Wall time of the last observed write, or of the first poll. Before that, -1. */
+  lastWriteMs = -1
+  #firstPollMs: number | undefined
+  #change = { atMs: 0, reason: '' }
+  #ends: EndOffsets | undefined
+  #commits = new Map<string, string>()
+  /** Only transaction markers may follow these offsets. */
+  #blockedEnds: EndOffsets | undefined
+  #isVerified = false
+
+  /** Returns what the promote still waits for. */
+  async poll(link: CutoverLink, cutover: CutoverRecord): Promise<string | undefined> {
+    const nowMs = link.clock.monotonicMs()
+    this.#firstPollMs ??= nowMs
+    const [ends, unblocked] = await Promise.all([
+      this.#observeLogs(link),
+      cutover.blocksWrites ? checkBlock(link, cutover.topics) : undefined,
+      this.#observeCommits(link),
+    ])
+    if (unblocked) throw new CutoverFailure(`The write block was removed: ${unblocked}.`)
+    if (cutover.blocksWrites && nowMs - this.#firstPollMs >= IN_FLIGHT_MS) {
+      this.#blockedEnds ??= ends
+      await detectBypass(link, this.#blockedEnds, ends)
+    }
+    if (!this.#isVerified) {
+      const blocker = await promoteBlocker(link, ends)
+      if (blocker) return blocker
+      await verifyTails(link)
+      this.#isVerified = true
+      // The decision needs an observation that is newer than the verification.
+      return this.#change.reason
+    }
+    return nowMs - this.#change.atMs < cutover.quietPeriodMs ? this.#change.reason : undefined
+  }
+
+  async #observeLogs(link: CutoverLink): Promise<EndOffsets> {
+    const ends = await link.source.admin.logEndOffsets(sourceTopicsOf(link), link.signal)
+    const written = ends.keys().find(topic => ends.get(topic)?.join() !== this.#ends?.get(topic)?.join())
+    if (written !== undefined) {
+      const reason = this.#ends ? stillWritten(written) : 'the quiet period has not elapsed'
+      this.#change = { atMs: link.clock.monotonicMs(), reason }
+      this.lastWriteMs = link.clock.nowMs()
+      this.#isVerified = false
+    }
+    this.#ends = ends
+    return ends
+  }
+
+  async #observeCommits(link: CutoverLink): Promise<void> {
+    if (!link.configs.must('consumer.offset.sync.enable')) return
+    const isFirst = this.#ends === undefined
+    for (const { groupId, isSynced, offsets } of await readingGroups(link)) {
+      const commits = offsets
+        .map(({ topic, partition, offset }) => `${topic}/${partition}/${offset}`)
+        .sort()
+        .join()
+      if (isSynced && !isFirst && this.#commits.get(groupId) !== commits)
+        this.#change = { atMs: link.clock.monotonicMs(), reason: `group "${groupId}" still commits at the source` }
+      this.#commits.set(groupId, commits)
+    }
+  }
+}
+
+const stillWritten = (topic: string): string => `source topic "${topic}" still receives writes`
+
+async function detectBypass(
+  { mirrors, destination }: CutoverLink,
+  blocked: EndOffsets,
+  ends: EndOffsets,
+): Promise<void> {
+  for (const { sourceTopic, topicId } of mirrors)
+    for (const [partition, offset] of blocked.get(sourceTopic)?.entries() ?? []) {
+      if (ends.get(sourceTopic)?.[partition] === offset) continue
+      const log = await destination.openMirrorLog(topicId, partition)
+      if (log.state().logEndOffset <= offset) continue
+      const batches = batchesIn(await log.readBatches({ offset, maxBytes: READ_BYTES }))
+      const written = [...batches].find(batch => !isControl(batch))
+      if (written)
+        throw new CutoverFailure(
+          `A producer bypassed the write block and wrote ${sourceTopic}-${partition} at offset ${written.baseOffset}. ` +
+            'ACLs do not apply to super users: stop that producer first.',
+        )
+    }
+}
+
+/** A promote cannot be cancelled, so everything that it would wait for is awaited before it. */
+async function promoteBlocker(link: CutoverLink, ends: EndOffsets): Promise<string | undefined> {
+  const rows = new Map((await link.promote({ validateOnly: true })).map(row => [row.mirrorTopicName, row]))
+  for (const { mirrorTopic, sourceTopic } of link.mirrors) {
+    const row = rows.get(mirrorTopic)
+    if (row?.errorMessage) return row.errorMessage
+    for (const [partition, end] of ends.get(sourceTopic)?.entries() ?? []) {
+      const { waitingFor, endOffset } = row?.partitions[partition] ?? {}
+      const name = `${mirrorTopic}-${partition}`
+      if (typeof endOffset !== 'number') return `${name} is not mirrored yet`
+      if (endOffset > end) return stillWritten(sourceTopic)
+      if (waitingFor) return `${name}: ${waitingFor}`
+      if (endOffset < end) return `${name}: the source has not replicated offsets ${endOffset} to ${end - 1} to its ISR`
+    }
+  }
+  return undefined
+}
+
+async function verifyTails({ mirrors, source, destination, signal }: CutoverLink): Promise<void> {
+  const query = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
+  const byTopic = await Promise.all(
+    mirrors.map(async mirror => {
+      const starts = await source.listOffsets(mirror.sourceTopic, [...mirror.startOffsets.keys()], query)
+      return [...starts].map(([partition, earliest]) => ({ mirror, partition, earliest }))
+    }),
+  )
+  const tails = await mapBounded(byTopic.flat(), PARTITIONS_AT_ONCE, async ({ mirror, partition, earliest }) => {
+    const log = await destination.openMirrorLog(mirror.topicId, partition)
+    const latest = log.state().logEndOffset
+    const last = await lastBatchBelow(log, latest)
+    return { mirror, partition, log, last, bounds: { earliest, latest } }
+  })
+  // Reads that begin in the same turn share one request per broker.
+  await mapBounded(tails, PARTITIONS_AT_ONCE, async ({ mirror, partition, log, last, bounds }) => {
+    const copies = { source, sourceTopic: mirror.sourceTopic, partition, log, signal }
+    if (last && (await compareBatch(copies, last, bounds)) === 'different')
+      throw new CutoverFailure(
+        `${mirror.mirrorTopic}-${partition} differs from its source at offset ${last.baseOffset}. Run lockstep verify.`,
+      )
+  })
+}

@@ -1,0 +1,180 @@
+/** The readiness report: what would prevent a cutover, or affect clients after it. It changes nothing. */
+import { messageOf } from '../../../core/errors.ts'
+import type { CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
+import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
+import { listed } from '../../api/errors.ts'
+import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
+import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
+import { checkAcls, checkUsers, checkWriteBlock } from './access-checks.ts'
+import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
+import { readingGroups } from './source-groups.ts'
+
+export interface CheckedLink extends CutoverLink {
+  readonly view: LinkView
+  /** By selected name. Undefined if the link has no such mirror. */
+  readonly mirrorViews: ReadonlyMap<string, MirrorView | undefined>
+  readonly groupOffsets: readonly GroupOffsetView[]
+  readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
+}
+
+const LAG_MS_MAX = 10_000
+const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
+/** A promote waits until these tasks succeed, except for configs that this cluster does not support. */
+const FINAL_SYNCS = new Set(['PartitionSync', 'TopicConfigsSync', 'ConsumerOffsetSync', 'ShareGroupOffsetSync'])
+/** In these states, a group would not resume at its source offset. */
+const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
+
+export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
+  const preview = link.promote({ validateOnly: true })
+  const acls = link.source.describeAcls(link.signal)
+  const syncsGroups = link.configs.must('consumer.offset.sync.enable')
+  const checks = await Promise.all([
+    run('mirrors', 'FAILED', async () => [...checkLink(link), ...(await checkMirrors(link, await preview))]),
+    run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX)),
+    run('producers', 'WARNING', async () => checkProducers(await preview)),
+    run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => checkGroups(link, await preview)),
+    run('transactions', 'WARNING', () => checkTransactions(link)),
+    run('configs', 'FAILED', () => checkConfigs(link)),
+    run('acls', 'WARNING', async () => checkAcls(link, await acls)),
+    run('users', 'WARNING', async () => checkUsers(link, await acls)),
+    ...(request.blockWrites
+      ? [run('write-block', 'FAILED', async () => checkWriteBlock(link, await acls, request))]
+      : []),
+  ])
+  return {
+    ready: !checks.some(({ status }) => preventsCutover(status, request)),
+    checkedTimeMs: link.clock.nowMs(),
+    topics: link.mirrors.map(({ mirrorTopic }) => mirrorTopic),
+    checks,
+  }
+}
+
+export const preventsCutover = (status: string, { strict = false }: CutoverRequest): boolean =>
+  status === 'FAILED' || (strict && status === 'WARNING')
+
+async function run(
+  name: string,
+  onError: Finding['status'],
+  check: () => Promise<Finding[]>,
+): Promise<Readiness['checks'][number]> {
+  const findings = await check().catch(error => [
+    finding(onError, 'source', `The check could not run: ${messageOf(error)}`),
+  ])
+  findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
+  return { name, status: findings[0]?.status ?? 'PASSED', findings }
+}
+
+function checkLink({ view, mirrorViews }: CheckedLink): Finding[] {
+  if (mirrorViews.size === 0) return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
+  const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
+  return view.tasks.flatMap(({ name, errors }) =>
+    errors.map(({ code, message }) => {
+      const isOfOtherTopic = otherTopics.has(/^(?:topic )?(\S+): /.exec(message)?.[1] ?? '')
+      const blocksPromote = FINAL_SYNCS.has(name) && code !== 'INVALID_REQUEST_ERROR' && !isOfOtherTopic
+      return finding(blocksPromote ? 'FAILED' : 'WARNING', name, message)
+    }),
+  )
+}
+
+async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[]): Promise<Finding[]> {
+  const problems = new Map(preview.map(row => [row.mirrorTopicName, row.errorMessage]))
+  await Promise.all(
+    link.mirrors.map(async ({ mirrorTopic, topicId }) => {
+      const [blocker] = (await link.destination.fence.outlook(topicId, 'promote')).obstacles.values()
+      if (blocker) problems.set(mirrorTopic, `A promote would wait: ${blocker}.`)
+    }),
+  )
+  return [...link.mirrorViews].flatMap(([topic, view]) => {
+    if (!view) return finding('FAILED', topic, 'The link has no such mirror topic.')
+    const problem = view.status === 'ACTIVE' ? problems.get(topic) : `The mirror is ${view.status}, and must be ACTIVE.`
+    return problem ? finding('FAILED', topic, problem) : []
+  })
+}
+
+function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number): Finding[] {
+  return [...mirrorViews].flatMap(([topic, view]) => {
+    if (!view || view.status === 'STOPPED') return []
+    if (view.lags.some(({ lagMs }) => lagMs === null))
+      return finding('FAILED', topic, 'The mirror has not caught up yet.')
+    const records = view.lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
+    const text = `The last known lag is ${records} records. The mirror was last in sync ${view.lagMs} ms ago`
+    if ((view.lagMs ?? 0) > maxLagMs) return finding('FAILED', topic, `${text} (limit ${maxLagMs} ms).`)
+    return records > 0 ? finding('INFO', topic, `${text}.`) : []
+  })
+}
+
+function checkProducers(preview: readonly AlterMirrorRow[]): Finding[] {
+  return preview.flatMap(({ mirrorTopicName: topic, errorCode, sourceLastWriteAgeMs: ageMs }) => {
+    if (errorCode !== null) return finding('WARNING', topic, 'The source topic could not be checked for writes.')
+    if (ageMs === undefined) return []
+    return finding('INFO', topic, `The source topic received writes in the last ${Math.ceil(ageMs / 1000) || 1} s.`)
+  })
+}
+
+async function checkGroups(link: CheckedLink, preview: readonly AlterMirrorRow[]): Promise<Finding[]> {
+  const problems = new Map<string, string>()
+  for (const { group, topic, state, reason } of link.groupOffsets)
+    if (link.mirrorViews.has(topic) && UNSYNCABLE.has(state)) problems.set(group, reason ?? state)
+  for (const group of preview.flatMap(row => row.groupsInUse ?? []))
+    problems.set(group, 'it has members at the destination')
+  const findings = [...problems].map(([group, reason]) =>
+    finding('FAILED', group, `The group cannot be synced: ${reason}`),
+  )
+  for (const { groupId, isActive, isSynced, otherTopics } of await readingGroups(link)) {
+    if (!isSynced) findings.push(finding('WARNING', groupId, "The link does not sync the group's offsets."))
+    if (isActive) findings.push(finding('INFO', groupId, 'The group is active at the source.'))
+    if (otherTopics.length > 0)
+      findings.push(
+        finding(
+          isActive ? 'WARNING' : 'INFO',
+          groupId,
+          `The group also reads ${listed(otherTopics)}, outside this cutover.`,
+        ),
+      )
+  }
+  return findings
+}
+
+/** Offsets reveal a transaction on every Kafka version. DescribeProducers, where available, names its producer. */
+async function checkTransactions({ mirrors, source, signal }: CheckedLink): Promise<Finding[]> {
+  const byTopic = mirrors.map(async ({ mirrorTopic, sourceTopic, startOffsets }) => {
+    const all = [...startOffsets.keys()]
+    const ends = await source.listOffsets(sourceTopic, all, { spec: 'latest', isolation: 'read_uncommitted', signal })
+    const stable = await source.listOffsets(sourceTopic, all, { spec: 'latest', isolation: 'read_committed', signal })
+    const open = all.filter(partition => (stable.get(partition) ?? 0) < (ends.get(partition) ?? 0))
+    const transactions = open.length > 0 ? await source.openTransactions(sourceTopic, open, signal) : []
+    return open.map(partition => {
+      const offset = stable.get(partition)
+      const id = transactions.find(each => each.partition === partition && each.startOffset === offset)?.transactionalId
+      return finding(
+        'INFO',
+        `${mirrorTopic}-${partition}`,
+        `A transaction${id ? ` of "${id}"` : ''} is open since offset ${offset}.`,
+      )
+    })
+  })
+  return (await Promise.all(byTopic)).flat()
+}
+
+/** Topics with the same difference share a finding. Different defaults are usual between clusters and versions. */
+async function checkConfigs(link: CheckedLink): Promise<Finding[]> {
+  if (link.mirrors.length === 0) return []
+  const described = await link.source.describeTopicConfigs(sourceTopicsOf(link), link.signal)
+  const differences = link.mirrors.flatMap(({ mirrorTopic, sourceTopic, topicId }) => {
+    const configs = described.get(sourceTopic) ?? new Map()
+    return [...translateTopicConfigs(configs, new Set(configs.keys()), () => true).values].flatMap(([key, value]) => {
+      const here = link.topicConfigs.of(topicId, key)
+      const isOverride = configs.get(key)?.overridden === true
+      if (here ? here.value === value : !isOverride) return []
+      const text = `${key} is ${value} at the source and ${here?.value ?? 'not set'} at the destination.`
+      return finding(isOverride || key === 'min.insync.replicas' ? 'WARNING' : 'INFO', mirrorTopic, text)
+    })
+  })
+  return [...Map.groupBy(differences, ({ message }) => message)].map(([message, same]) =>
+    finding(
+      same.some(({ status }) => status === 'WARNING') ? 'WARNING' : 'INFO',
+      listed(same.map(({ subject }) => subject)),
+      message,
+    ),
+  )
+}

@@ -1,0 +1,87 @@
+/** The node's part of `lockstep export` and `lockstep apply`: it reads and checks definitions, and changes nothing. */
+
+import { mapBounded } from '../../../core/bounded-work.ts'
+import { OperationalError } from '../../../core/errors.ts'
+import { ZERO_UUID } from '../../../core/uuid.ts'
+import type { DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
+import { linkError } from '../../api/errors.ts'
+import { connectionSettings } from '../../config/connection-settings.ts'
+import { declaredConfigs, parseDeclaredConfigs } from '../../config/declared-configs.ts'
+import { LinkConfigs } from '../../config/link-configs.ts'
+import { copiedTopicConfigs } from '../../config/topic-rules.ts'
+import type { SecretBox } from '../../ports/index.ts'
+import { SourceStatus } from '../../remote/status/source-status.ts'
+import { nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
+import { nameOwner } from '../../remote/topics/topic-facts.ts'
+import { askSource } from '../../runtime/ask-source.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import { validateCreation } from '../mirrors/create-mirror.ts'
+import { mirrorNameOf, planMirror } from '../mirrors/plan-mirror.ts'
+
+const CONNECTION_KEY = /^(bootstrap\.servers|security\.protocol|sasl\.|ssl\.)/
+const CONCURRENT_CHECKS = 256
+
+export function definitionOf(stored: ReadonlyMap<string, string>, secrets: SecretBox | undefined): LinkDefinition {
+  return {
+    configs: declaredConfigs(stored, secrets),
+    syncedTopicConfigs: [...copiedTopicConfigs(new LinkConfigs(stored))],
+  }
+}
+
+/** The link need not exist. The source is contacted only if necessary, so that a failover works without it. */
+export async function checkDefinition(
+  context: OperationContext,
+  request: DefinitionRequest,
+): Promise<LinkDefinition & { mirrorErrors: (string | null)[] }> {
+  const existing = context.desired.linkByName(request.name)
+  const configs = parseDeclaredConfigs(request.configs, existing?.configs ?? new Map(), context.secrets)
+  const wanted = definitionOf(configs.overrides, context.secrets)
+  const current = existing ? declaredConfigs(existing.configs, context.secrets) : wanted.configs
+  const dialsSource = configs.must('link.mode') !== 'SOURCE' && configs.must('connection.mode') === 'OUTBOUND'
+  const reconnects = [...current.keys(), ...wanted.configs.keys()].some(
+    key => CONNECTION_KEY.test(key) && current.get(key) !== wanted.configs.get(key),
+  )
+  const needsSource = request.newMirrors.length > 0 || (dialsSource && reconnects)
+  return { ...wanted, mirrorErrors: needsSource ? await checkAtSource(context, request, configs) : [] }
+}
+
+/** Connects with the new properties, and runs the checks of a mirror's creation for each new mirror. */
+async function checkAtSource(
+  context: OperationContext,
+  { name, newMirrors }: DefinitionRequest,
+  configs: LinkConfigs,
+): Promise<(string | null)[]> {
+  if (configs.must('link.mode') === 'SOURCE') throw linkError('LINK_IS_SOURCE_SIDE', { link: name })
+  const existing = context.desired.linkByName(name)
+  let remoteClusterId = existing?.remoteClusterId
+  const source = context.sources.open(connectionSettings(configs, { name, remoteClusterId }))
+  const status = new SourceStatus({ source, clusterId: () => remoteClusterId, clock: context.clock })
+  try {
+    remoteClusterId = (await askSource(name, () => source.describeCluster())).clusterId
+    const link: LinkRecord = {
+      linkId: existing?.linkId ?? ZERO_UUID,
+      name,
+      mode: configs.must('link.mode'),
+      remoteClusterId,
+      createdTimeMs: 0,
+      deletingSinceMs: undefined,
+      configs: configs.overrides,
+    }
+    return await mapBounded(newMirrors, CONCURRENT_CHECKS, async mirror => {
+      try {
+        const mirrorTopic = mirrorNameOf(mirror, configs)
+        requireMet(nameIsFree(mirrorTopic, nameOwner(context, mirrorTopic)))
+        const { creation } = await planMirror(context, { link, configs, source, status, mirrorTopic }, mirror)
+        await validateCreation(context, creation)
+        return null
+      } catch (error) {
+        if (error instanceof OperationalError) return error.message
+        throw error
+      }
+    })
+  } finally {
+    await status.close()
+    await source.close()
+  }
+}

@@ -1,0 +1,155 @@
+/** A verb on many mirrors: chooses them by names or pattern, one row per topic; one failure does not stop the rest. */
+import { RE2JS } from 're2js'
+import { mapBounded } from '../../../core/bounded-work.ts'
+import { messageOf, OperationalError } from '../../../core/errors.ts'
+import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import type { AlterMirrorRow, MirrorLagView, MirrorSelection, MirrorVerb } from '../../api/engine-api.ts'
+import { linkError } from '../../api/errors.ts'
+import { NotLinkCoordinator } from '../../ports/index.ts'
+import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import { Phases } from '../../state/phases.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
+import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
+import type { VerbResult } from '../stop/mirror-positions.ts'
+import { failOverMirror, previewFailover } from './failover-mirror.ts'
+import { type JoinUnit, unitJoiner } from './join-unit.ts'
+import { pauseMirror, previewPause } from './pause-mirror.ts'
+import { groupsOfMirrors, previewPromote, promoteMirror } from './promote-mirror.ts'
+import { previewResume, resumeMirror } from './resume-mirror.ts'
+import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
+
+/** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
+const COMPARED_TOPICS_MAX = 128
+
+export interface AlterMirrorsRequest extends MirrorActionOptions {
+  readonly link: string
+  readonly verb: MirrorVerb
+  readonly selection: MirrorSelection
+  readonly validateOnly: boolean
+}
+
+/** `lagsOf` shows a mirror's lags as describe does. */
+export async function alterMirrors(
+  context: OperationContext,
+  request: AlterMirrorsRequest,
+  lagsOf: (id: MirrorId) => readonly MirrorLagView[],
+): Promise<AlterMirrorRow[]> {
+  const link = requireLink(context, request.link)
+  const more = request.verb === 'truncate-and-restore' ? await formerSources(context, link) : []
+  const topics = selectedTopics(context, link, { selection: request.selection, more })
+  const work = actions[request.verb]
+  const fits = request.together ? work.assertAll?.(context, link.linkId, topics) : undefined
+  // It is told in each row.
+  fits?.catch(() => {})
+  const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
+  const plan = { ...request, phases: new Phases(context.clock), joinUnit, fits }
+  const report = await work.prepare?.[request.validateOnly ? 'preview' : 'run'](context, link, topics)
+  const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
+    const id = { linkId: link.linkId, mirrorTopic }
+    const result = await outcome(context, id, plan)
+    const row = { mirrorTopicName: mirrorTopic, lags: lagsOf(id), ...result }
+    return report ? report(row) : row
+  })
+  const ofAll = work.ofAll
+  if (!ofAll) return rows
+  const accepted = rows.filter(({ errorCode }) => errorCode === null).map(({ mirrorTopicName }) => mirrorTopicName)
+  const found = await ofAll(context, link.linkId, accepted)
+  return rows.map(row => ({ ...row, ...found.get(row.mirrorTopicName) }))
+}
+
+/** A request, with the state that its topics share. */
+interface Plan extends AlterMirrorsRequest {
+  readonly phases: Phases
+  readonly joinUnit: JoinUnit
+  /** Rejects if one of those that are to stop as one cannot. */
+  readonly fits: Promise<void> | undefined
+}
+
+type Work = (context: OperationContext, id: MirrorId, plan: Plan) => Promise<VerbResult>
+
+interface VerbWork {
+  readonly run: Work
+  readonly preview: Work
+  readonly topicsMax?: number
+  /** Runs once for the whole request, before any topic is changed. */
+  readonly prepare?: Readonly<Record<'run' | 'preview', typeof syncOffsetsForFailover>>
+  /** What is asked once about all topics that were accepted, for their rows. */
+  readonly ofAll?: typeof groupsOfMirrors
+  /** Asked once about topics that are to stop as one, before any of them is accepted. */
+  readonly assertAll?: typeof assertAllReversible
+}
+
+const actions: Record<MirrorVerb, VerbWork> = {
+  failover: {
+    run: failOverMirror,
+    preview: previewFailover,
+    prepare: { run: syncOffsetsForFailover, preview: previewOffsetsForFailover },
+  },
+  promote: {
+    run: promoteMirror,
+    preview: previewPromote,
+    ofAll: groupsOfMirrors,
+  },
+  pause: { run: pauseMirror, preview: previewPause },
+  resume: { run: resumeMirror, preview: previewResume, topicsMax: COMPARED_TOPICS_MAX },
+  'reverse-and-start-mirror': {
+    run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: false }),
+    preview: previewReverse,
+    ofAll: groupsOfMirrors,
+    assertAll: assertAllReversible,
+  },
+  'reverse-and-pause-mirror': {
+    run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: true }),
+    preview: previewReverse,
+    ofAll: groupsOfMirrors,
+    assertAll: assertAllReversible,
+  },
+  'truncate-and-restore': { run: restoreMirror, preview: previewRestore, topicsMax: COMPARED_TOPICS_MAX },
+}
+
+/** Topics of this cluster that the other one has mirrored, so far as was read last: ordinary ones, of which nothing is recorded here. */
+async function formerSources({ runtime, destination }: OperationContext, { linkId }: LinkRecord): Promise<string[]> {
+  const view = await runtime(linkId)?.status?.recent()
+  if (view?.kind !== 'read') return []
+  const names = view.contents.mirrorTopicsOf(linkId)
+  return names.filter(name => destination.topic(name) !== undefined)
+}
+
+/**
+ * Names are taken as they are; a pattern must match the whole name of a mirror, or of one of `more`. Throws
+ * PATTERN_INVALID.
+ */
+export function selectedTopics(
+  context: OperationContext,
+  link: LinkRecord,
+  { selection, more = [] }: { readonly selection: MirrorSelection; readonly more?: readonly string[] },
+): string[] {
+  if ('names' in selection) return [...new Set(selection.names)]
+  let pattern: RE2JS
+  try {
+    pattern = RE2JS.compile(selection.pattern)
+  } catch (error) {
+    throw linkError('PATTERN_INVALID', { pattern: selection.pattern, problem: messageOf(error) })
+  }
+  const mirrors = context.desired.mirrorsOf(link.linkId).map(mirror => mirror.mirrorTopic)
+  const names = [...new Set([...mirrors, ...more])]
+  return names.filter(name => pattern.matches(name)).sort()
+}
+
+type Outcome = Omit<AlterMirrorRow, 'mirrorTopicName' | 'lags'>
+
+async function outcome(context: OperationContext, id: MirrorId, request: Plan): Promise<Outcome> {
+  try {
+    await request.fits
+    const result = await actions[request.verb][request.validateOnly ? 'preview' : 'run'](context, id, request)
+    return { errorCode: null, errorMessage: null, ...result }
+  } catch (error) {
+    const known = error instanceof OperationalError ? error : undefined
+    // Nothing that goes wrong with one topic may hide what was done with the others.
+    if (!known) context.logger.error('a mirror action failed', { verb: request.verb, topic: id.mirrorTopic, error })
+    const errorCode = known?.row.restCode ?? (error instanceof NotLinkCoordinator ? 50003 : 500)
+    return { errorCode, errorMessage: messageOf(error), partitions: [], openTransactions: 0 }
+  }
+}

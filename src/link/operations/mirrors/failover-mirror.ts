@@ -1,0 +1,164 @@
+/** Failover: the mirror becomes writable now, with what it has. Called by alter-mirrors and delete-link, continued by the reconciler. */
+
+import { messageOf } from '../../../core/errors.ts'
+import { linkError } from '../../api/errors.ts'
+import { LinkConfigs } from '../../config/link-configs.ts'
+import { MirrorLogConflict } from '../../ports/index.ts'
+import { assertTransition } from '../../runtime/assert-transition.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import { mirrorQueue } from '../../state/mirror-queue.ts'
+import type { Phase, Phases } from '../../state/phases.ts'
+import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
+import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
+import { withHistory } from '../../state/transition.ts'
+import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
+import type { VerbResult } from '../stop/mirror-positions.ts'
+import { collidingProducers, unprotectedProducers } from '../stop/reset-producers.ts'
+import { openEndingLogs, retentionAtRisk, type StopStep, stopMirror, stopPoint } from '../stop/stop-mirror.ts'
+import { awaitClosedSource, type TakeOver, withdrawalOutlook, withdrawReverse } from './withdraw-reverse.ts'
+
+/** How a failover was asked for. */
+export interface FailoverOptions {
+  readonly phases: Phases
+  /** Leave what the topic's own retention would delete; undefined = as the link says. */
+  readonly keepRetention?: boolean | undefined
+  /** The other side of a reverse is not asked: its link goes. */
+  readonly alone?: boolean
+}
+
+/**
+ * Resolves when the topic is STOPPED and writable. Rejects with the table's refusal, or with MIRROR_BUSY: then the verb was
+ * accepted and is continued until it succeeds.
+ */
+export async function failOverMirror(
+  context: OperationContext,
+  id: MirrorId,
+  options: FailoverOptions,
+): Promise<VerbResult> {
+  // Not in the queue: what is at it may wait for the other cluster, and finds out when it wants to go on.
+  if (isOrdinaryLog(context.changes.current(id).state)) {
+    const givenUp = await giveUp(context, id, options)
+    if (givenUp) return givenUp
+  }
+  const takeOver = options.alone ? undefined : await awaitClosedSource(context, id)
+  if (takeOver?.isFork) context.incidents.count('fork')
+  const result = await context.operations.run(mirrorQueue(id), () =>
+    options.phases.run(async phase => {
+      const { topicId } = await accept(context, id, { keeps: keepsRetention(context, id, options), takeOver })
+      return continueStop(context, { ...id, topicId }, phase)
+    }),
+  )
+  return takeOver ? { ...result, warnings: [takeOver.note, ...(result.warnings ?? [])] } : result
+}
+
+/** The topic is again what it was before somebody wanted to make it a mirror; undefined where it is too late for that. */
+async function giveUp(
+  context: OperationContext,
+  id: MirrorId,
+  { alone = false }: FailoverOptions,
+): Promise<VerbResult | undefined> {
+  if (context.changes.current(id).reversal) return await withdrawReverse(context, id, { alone })
+  const decided = await decideToGiveUp(context, id, 'cancelled before any data was changed')
+  if (decided === 'too-late') return undefined
+  if (decided === 'fenced')
+    await context.operations.run(mirrorQueue(id), async () => {
+      try {
+        await finishGivingUp(context, id)
+      } catch (error) {
+        const told = { verb: 'failover', step: 'release', reason: messageOf(error) }
+        throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, ...told }, error)
+      }
+    })
+  return { partitions: [], openTransactions: 0 }
+}
+
+const keepsRetention = ({ desired }: OperationContext, { linkId }: MirrorId, { keepRetention }: FailoverOptions) => {
+  const link = desired.link(linkId)
+  return keepRetention ?? (link ? new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover') : false)
+}
+
+/** The rest of an accepted stop; called inside the mirror's queue. */
+export async function continueStop(context: OperationContext, id: MirrorId, phase: Phase): Promise<VerbResult> {
+  let step: StopStep = 'stop fetching'
+  const begin = (name: StopStep): Promise<void> => {
+    step = name
+    return phase.barrier()
+  }
+  try {
+    const { record, endOffsets, ...report } = await stopMirror(context, id, { ...phase, begin })
+    return { ...resultOf(record.stopPoints, endOffsets), ...report }
+  } catch (error) {
+    // The topic may have been deleted meanwhile: then its mirror is gone, and that is the answer.
+    const record = context.changes.current(id)
+    const reason = error instanceof MirrorLogConflict ? `the log is in use: ${error.message}` : messageOf(error)
+    const verb = record.stopping?.verb ?? 'failover'
+    throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, verb, step, reason }, error)
+  }
+}
+
+/** What a failover would answer now; changes nothing. */
+export async function previewFailover(
+  context: OperationContext,
+  id: MirrorId,
+  options: FailoverOptions,
+): Promise<VerbResult> {
+  const record = assertTransition(context, id, 'failover')
+  if (isOrdinaryLog(record.state)) {
+    const warnings = record.reversal ? [await withdrawalOutlook(context, record)] : []
+    return { partitions: [], openTransactions: 0, warnings }
+  }
+  const takeOver = await awaitClosedSource(context, id, 0)
+  const { fence } = context.destination
+  const logs = await openEndingLogs(context, record)
+  const endOffsets: number[] = []
+  const points = logs.map(opened => {
+    const point = stopPoint(context, record, opened)
+    const markers = point.openTransactions + collidingProducers(context.destination, opened.log).length
+    endOffsets[point.partition] = Math.max(point.stopOffset, opened.log.state().logEndOffset) + markers
+    return point
+  })
+  const keeps = keepsRetention(context, id, options)
+  const outlook = await fence.outlook(record.topicId, 'failover')
+  const { obstacles } = outlook
+  const warnings = [...(takeOver ? [takeOver.note] : []), ...outlook.warnings]
+  const unprotected = unprotectedProducers(context.destination, logs)
+  if (unprotected !== undefined)
+    warnings.push(`this node must first take over the leadership of the topic. If that fails, ${unprotected}`)
+  const { partitions: rows, ...result } = resultOf(points, endOffsets)
+  const waiting = rows.map(row => ({ ...row, waitingFor: obstacles.get(row.partition) ?? null }))
+  const retention = keeps ? { retentionBytesAtRisk: 0 } : await retentionAtRisk(context, record)
+  return { ...result, partitions: waiting, warnings, ...retention }
+}
+
+/** Durable before anything happens: from here on the mirror is never fetched again, whatever dies. */
+function accept(
+  context: OperationContext,
+  id: MirrorId,
+  { keeps, takeOver }: { readonly keeps: boolean; readonly takeOver: TakeOver | undefined },
+): Promise<MirrorRecord> {
+  return context.changes.update(id, record => {
+    assertTransition(context, id, 'failover')
+    if (record.stopping) return keeps ? { ...record, stopping: { ...record.stopping, keepsRetention: true } } : record
+    const sinceMs = context.clock.nowMs()
+    const stopping = { verb: 'failover', sinceMs, keepsRetention: keeps, handOver: undefined } as const
+    const accepted = { ...record, stopping, stopPoints: [], reason: 'failover in progress' }
+    return takeOver?.isFork
+      ? withHistory(accepted, { event: 'fork', reason: takeOver.note, timeMs: sinceMs })
+      : accepted
+  })
+}
+
+function resultOf(points: readonly StopPointRecord[], endOffsets: readonly number[]): VerbResult {
+  return {
+    partitions: points.map(point => ({
+      partition: point.partition,
+      endOffset: endOffsets[point.partition] ?? null,
+      stopOffset: point.stopOffset,
+      lastKnownLag: point.lag ?? null,
+      waitingFor: null,
+    })),
+    openTransactions: points.reduce((sum, point) => sum + point.openTransactions, 0),
+    overlappingProducerIds: [...new Set(points.flatMap(point => point.overlappingProducerIds))].map(Number),
+  }
+}

@@ -1,0 +1,33 @@
+/** Pause: the mirror stays where it is until it is resumed. Called by alter-mirrors. */
+
+import { messageOf } from '../../../core/errors.ts'
+import { assertTransition } from '../../runtime/assert-transition.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { pauseWarnings } from '../../views/tombstone-risk.ts'
+import { mirrorPositions, type VerbResult } from '../stop/mirror-positions.ts'
+
+/** Resolves when nothing is fetched any more, or a node that fetches it cannot be asked. Rejects with the table's refusal. */
+export function pauseMirror(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+  const topic = id.mirrorTopic
+  return context.operations.run(mirrorQueue(id), async () => {
+    await context.changes.transition(id, { event: 'pause', reason: 'paused on request' })
+    await context.reconcile()
+    const { topicId } = context.changes.current(id)
+    await context.nodes.stopFetching({ ...id, topicId }).catch(error => {
+      // They stop as soon as they hear of it.
+      context.logger.warn('another node has not confirmed that it stopped fetching', { topic, error: messageOf(error) })
+    })
+    return pauseResult(context, id)
+  })
+}
+
+export async function previewPause(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+  assertTransition(context, id, 'pause')
+  return pauseResult(context, id)
+}
+
+function pauseResult(context: OperationContext, id: MirrorId): VerbResult {
+  return { ...mirrorPositions(context, id), warnings: pauseWarnings(context, context.changes.current(id)) }
+}

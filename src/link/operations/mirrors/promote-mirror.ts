@@ -1,0 +1,120 @@
+/** Promote: the mirror becomes writable once it holds everything that its source has. Called by alter-mirrors, carried on by the promotion task. */
+
+import { messageOf } from '../../../core/errors.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import { linkError } from '../../api/errors.ts'
+import { askSource, requireRunning } from '../../runtime/ask-source.ts'
+import { assertTransition } from '../../runtime/assert-transition.ts'
+import { groupsOf } from '../../runtime/group-rounds.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { linkErrorOf } from '../../state/link-health.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import { mirrorQueue } from '../../state/mirror-queue.ts'
+import type { Phases } from '../../state/phases.ts'
+import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
+import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
+import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look.ts'
+import type { VerbResult } from '../stop/mirror-positions.ts'
+import type { JoinUnit } from './join-unit.ts'
+
+const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records stay at the source.'
+
+/**
+ * Resolves when the promote is accepted, with what it still waits for. Rejects with the table's refusal, or while the source does
+ * not answer or the link is paused: then nothing was changed.
+ */
+export async function promoteMirror(
+  context: OperationContext,
+  id: MirrorId,
+  { phases, joinUnit }: { readonly phases: Phases; readonly joinUnit: JoinUnit },
+): Promise<VerbResult> {
+  return await phases.run(async phase => {
+    // The check runs outside the mirror's queue, so that a failover never waits for an unresponsive source.
+    const check = await assertPromotable(context, id)
+    await phase.barrier()
+    const togetherOf = await joinUnit()
+    const event = { event: 'promote', reason: 'promote requested' } as const
+    await context.operations.run(mirrorQueue(id), () =>
+      context.changes.transition(check.record, event, (next, before) => ({ ...next, together: togetherOf(before) })),
+    )
+    await phase.barrier()
+    await context.reconcile()
+    context.runtime(id.linkId)?.task('Promotion')?.start()
+    return resultOf(check)
+  })
+}
+
+/** What a promote would wait for now; changes nothing. */
+export async function previewPromote(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+  return resultOf(await assertPromotable(context, id))
+}
+
+/**
+ * By mirror topic, the groups that are not in step with the source; empty where the link does not sync them, or the source does not
+ * tell. Groups in use here do not hold up a promote: whoever reads it decides.
+ */
+export async function groupsOfMirrors(
+  context: OperationContext,
+  linkId: Uuid,
+  mirrorTopics: readonly string[],
+): Promise<ReadonlyMap<string, Pick<VerbResult, 'groupsBehind' | 'groupsInUse'>>> {
+  const runtime = context.runtime(linkId)
+  if (!runtime?.source || !runtime.configs.must('consumer.offset.sync.enable')) return new Map()
+  const { source, configs, groupStates } = runtime
+  const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
+  const records = mirrorTopics.flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+  try {
+    const kinds = [consumerGroupKind, shareGroupKind].map(kind =>
+      groupsBehind({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }, records),
+    )
+    const found = await Promise.all(kinds)
+    const of = (topic: string, which: 'behind' | 'inUse') =>
+      found.flatMap(kind => kind.get(topic)?.[which] ?? []).sort()
+    return new Map(
+      mirrorTopics.map(topic => [topic, { groupsBehind: of(topic, 'behind'), groupsInUse: of(topic, 'inUse') }]),
+    )
+  } catch (error) {
+    context.logger.warn('groups could not be compared', { topics: records.length, error: messageOf(error) })
+    return new Map()
+  }
+}
+
+interface PromoteCheck extends MirrorLook {
+  /** Undefined if the source topic had no recent write. */
+  readonly lastWriteAgeMs: number | undefined
+}
+
+async function assertPromotable(context: OperationContext, id: MirrorId): Promise<PromoteCheck> {
+  const record = assertTransition(context, id, 'promote')
+  const link = context.desired.link(id.linkId)?.name ?? id.linkId
+  const { runtime, source } = requireRunning(context, id.linkId)
+  if (runtime.configs.must('cluster.link.paused')) throw linkError('LINK_PAUSED', { link })
+  const { health } = runtime
+  if (health.state === 'FAILED' && health.failure !== undefined)
+    throw linkError('SOURCE_NOT_AVAILABLE', { link, error: linkErrorOf(health.failure), reason: health.message ?? '' })
+  const look = await askSource(link, () => lookAtMirror(context, record, { source }))
+  const warned = (warning: string, lastWriteAgeMs?: number) => ({
+    ...look,
+    lastWriteAgeMs,
+    warnings: [`${warning} ${STOP_PRODUCERS}`, ...look.warnings],
+  })
+  try {
+    const ageMs = await runtime.activity.lastWriteAgeMs(record, look.highWatermarks, source)
+    if (ageMs === undefined) return { ...look, lastWriteAgeMs: undefined }
+    const seconds = Math.max(1, Math.ceil(ageMs / 1000))
+    return warned(`Source topic "${record.sourceTopic}" received writes in the last ${seconds} s.`, ageMs)
+  } catch (error) {
+    return warned(`Source topic "${record.sourceTopic}" could not be checked for recent writes (${messageOf(error)}).`)
+  }
+}
+
+function resultOf({ logs, waiting, warnings, lastWriteAgeMs }: PromoteCheck): VerbResult {
+  const partitions = logs.map((log, partition) => ({
+    partition,
+    endOffset: log.state().logEndOffset,
+    stopOffset: null,
+    lastKnownLag: null,
+    waitingFor: waiting[partition] ?? null,
+  }))
+  return { partitions, openTransactions: 0, warnings, sourceLastWriteAgeMs: lastWriteAgeMs }
+}

@@ -1,0 +1,161 @@
+/** Reverse: the mirror becomes writable and its source a mirror of it, without a loss and without copying anew. Called by alter-mirrors; the reversal tasks of both sides walk it to its end. */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { linkError } from '../../api/errors.ts'
+import type { SourceCluster } from '../../ports/index.ts'
+import { peerOf } from '../../remote/status/peer-link.ts'
+import type { StatusContents } from '../../remote/status/status-contents.ts'
+import { isMirroring } from '../../remote/status/status-records.ts'
+import { askSource, requireRunning } from '../../runtime/ask-source.ts'
+import { assertTransition } from '../../runtime/assert-transition.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { linkErrorOf } from '../../state/link-health.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import { mirrorQueue } from '../../state/mirror-queue.ts'
+import type { Phases } from '../../state/phases.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import { type MirrorRecord, newReversal } from '../../state/records/mirror-record.ts'
+import { lookAtMirror } from '../../tasks/promotion/mirror-look.ts'
+import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
+import type { VerbResult } from '../stop/mirror-positions.ts'
+import { type JoinUnit, unitIdOf } from './join-unit.ts'
+
+export interface ReverseOptions {
+  /** The old source ends as PAUSED. */
+  readonly paused: boolean
+  readonly phases: Phases
+  readonly joinUnit: JoinUnit
+}
+
+interface Reversible {
+  readonly record: MirrorRecord
+  readonly result: VerbResult
+}
+
+/** Resolves when it is accepted, durably. Rejects with the table's refusal, or with why the other side cannot take part. */
+export async function reverseMirror(
+  context: OperationContext,
+  id: MirrorId,
+  { paused, phases, joinUnit }: ReverseOptions,
+): Promise<VerbResult> {
+  const { record, result } = await phases.run(phase => assertReversible(context, id).finally(phase.barrier))
+  const togetherOf = await joinUnit()
+  const { topicId } = record
+  await context.operations.run(mirrorQueue(id), async () => {
+    const reason = 'reverse requested: waiting for the remote cluster to make its topic read-only'
+    await context.changes.transition({ ...id, topicId }, { event: 'reverse', reason }, (next, before) => {
+      const together = togetherOf(before)
+      const of = { paused, together, sinceMs: context.clock.nowMs(), request: next.stateEpoch }
+      return { ...next, together, reversal: newReversal(of) }
+    })
+  })
+  context.runtime(id.linkId)?.task('Reversal')?.start()
+  // Whether they are aborted is seen later.
+  return { ...result, openTransactions: 0 }
+}
+
+/** What would be waited for, and which transactions end or are aborted; changes nothing. */
+export async function previewReverse(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+  return (await assertReversible(context, id)).result
+}
+
+/**
+ * Of those that are reversed as one either all are, or none: one that is refused when the source of another is closed already would
+ * leave that without a writer. Those that were accepted when the same was asked for before are no obstacle.
+ */
+export async function assertAllReversible(
+  context: OperationContext,
+  linkId: MirrorId['linkId'],
+  together: readonly string[],
+): Promise<void> {
+  const unitId = unitIdOf(together)
+  const isAccepted = (name: string) => {
+    const record = context.desired.mirror(linkId, name)
+    return record?.state === 'PENDING_SYNCHRONIZE' && record.reversal?.together.includes(unitId)
+  }
+  const ids = together.filter(name => !isAccepted(name)).map(mirrorTopic => ({ linkId, mirrorTopic }))
+  for (const id of ids) assertTransition(context, id, 'reverse')
+  await mapAll(ids, id => assertReversible(context, id, unasked))
+}
+
+const unasked = async (): Promise<VerbResult> => ({ partitions: [], openTransactions: 0 })
+
+async function assertReversible(
+  context: OperationContext,
+  id: MirrorId,
+  look: typeof outlook = outlook,
+): Promise<Reversible> {
+  const record = assertTransition(context, id, 'reverse')
+  const link = context.desired.link(id.linkId)
+  const refuse = (reason: string) => linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason })
+  if (link?.mode !== 'BIDIRECTIONAL') throw refuse(`link '${link?.name ?? id.linkId}' is not bidirectional`)
+  if (record.mirrorTopic !== record.sourceTopic) throw refuse('its name differs from that of the source topic')
+  const { destination } = context
+  if (destination.topicConfig(record.topicId, 'unclean.leader.election.enable')?.value === 'true')
+    throw refuse('unclean.leader.election.enable is true')
+  const { runtime, source, status } = requireRunning(context, id.linkId)
+  if (runtime.configs.must('cluster.link.paused')) throw linkError('LINK_PAUSED', { link: link.name })
+  const { health } = runtime
+  if (health.state === 'FAILED' && health.failure !== undefined) {
+    const told = { error: linkErrorOf(health.failure), reason: health.message ?? '' }
+    throw linkError('SOURCE_NOT_AVAILABLE', { link: link.name, ...told })
+  }
+  return await askSource(link.name, async () => {
+    const peer = peerOf(await status.newest(), link, destination.clusterId)
+    if (peer.kind === 'problem') throw refuse(peer.message)
+    if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused on the remote cluster`)
+    await assertSourceTakesPart(record, { source, contents: peer.contents, link, refuse })
+    const result = await look(context, record, source)
+    return {
+      record,
+      result: { ...result, warnings: [...peerWarnings(peer.contents, link), ...(result.warnings ?? [])] },
+    }
+  })
+}
+
+/** It may have been mended since that side looked last, so it is no reason to refuse. */
+function peerWarnings(contents: StatusContents, { linkId, name }: LinkRecord): string[] {
+  const problem = peerProblem(contents, linkId)
+  if (problem === undefined) return []
+  return [`The reverse cannot start while link '${name}' reports an error at the remote cluster: ${problem}.`]
+}
+
+interface OtherSide {
+  readonly source: SourceCluster
+  readonly contents: StatusContents
+  readonly link: LinkRecord
+  readonly refuse: (reason: string) => Error
+}
+
+async function assertSourceTakesPart(
+  record: MirrorRecord,
+  { source, contents, link, refuse }: OtherSide,
+): Promise<void> {
+  const { sourceTopic, sourceTopicId } = record
+  if (!contents.takesReverses)
+    throw refuse('the remote cluster runs an older version of Lockstep that cannot reverse its topics')
+  const [topic] = await source.describeTopics([sourceTopic])
+  if (topic?.topicId !== sourceTopicId)
+    throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: sourceTopic, link: link.name })
+  const mirror = contents.mirrorsNamed(sourceTopic).find(of => of.topicId === sourceTopicId && isMirroring(of))
+  if (mirror) throw refuse(`it is also a mirror on the remote cluster (link '${mirror.linkName}')`)
+  const configs = (await source.describeTopicConfigs([sourceTopic])).get(sourceTopic)
+  if (configs?.get('unclean.leader.election.enable')?.value === 'true')
+    throw refuse('unclean.leader.election.enable is true on the remote cluster')
+}
+
+async function outlook(context: OperationContext, record: MirrorRecord, source: SourceCluster): Promise<VerbResult> {
+  const { logs, waiting, warnings } = await lookAtMirror(context, record, { source })
+  const open = await source.openTransactions(record.sourceTopic, [...record.startOffsets.keys()]).catch(() => [])
+  const seconds = context.reverseTransactionWaitMs / 1000
+  const producers = new Set(open.map(({ producerId }) => producerId)).size
+  const ofOpen = `${producers} transaction(s) are open at the source. The source waits for them up to its own timeout (${seconds} s in this cluster), then aborts them.`
+  return {
+    partitions: logs.map((log, partition) => ({
+      ...{ partition, endOffset: log.state().logEndOffset, stopOffset: null, lastKnownLag: null },
+      waitingFor: waiting[partition] ?? null,
+    })),
+    openTransactions: producers,
+    warnings: producers === 0 ? warnings : [...warnings, ofOpen],
+  }
+}

@@ -1,0 +1,176 @@
+/** Drives what is to what the records say, again and again: after every change of state, of topics and of link health. */
+
+import { Backoff } from '../../core/backoff.ts'
+import type { Timer } from '../../core/clock.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { LinkRuntime } from '../runtime/link-runtime.ts'
+import { linkQueue, type OperationContext, topicNameQueue } from '../runtime/operation-context.ts'
+import { isReturning } from '../state/fenced-mirror.ts'
+import { mirrorQueue } from '../state/mirror-queue.ts'
+import { Phases } from '../state/phases.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { finishGivingBack } from '../tasks/reversal/return-source.ts'
+import { finishLinkDeletion } from './links/delete-link.ts'
+import { finishMirrorCreation } from './mirrors/create-mirror.ts'
+import { continueStop } from './mirrors/failover-mirror.ts'
+import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
+import { continueRestore, isRestoring } from './restore/continue-restore.ts'
+
+export class Reconciler {
+  readonly #context: OperationContext
+  readonly #runtimes = new Map<Uuid, LinkRuntime>()
+  readonly #backoff: Backoff
+  /** Unfinished operations that are being continued, by their queue. */
+  readonly #continuing = new Map<string, Promise<void>>()
+  #running: Promise<void> | undefined
+  #again = false
+  #retry: Timer | undefined
+  #stopped = false
+
+  constructor(context: OperationContext) {
+    this.#context = context
+    this.#backoff = new Backoff({ initialMs: 200, maxMs: 10_000, random: context.random })
+  }
+
+  runtime(linkId: Uuid): LinkRuntime | undefined {
+    return this.#runtimes.get(linkId)
+  }
+
+  /** Something may have changed. Resolves after a whole round that began after this call. */
+  async run(): Promise<void> {
+    if (this.#stopped) return
+    if (this.#running) {
+      this.#again = true
+      await this.#running
+      return
+    }
+    this.#running = this.#rounds()
+    await this.#running
+  }
+
+  /** Ends retries, then stops all links and waits for them. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#retry?.cancel()
+    await this.#running
+    await Promise.all([...this.#runtimes.values()].map(runtime => runtime.close()))
+    await Promise.all(this.#continuing.values())
+    this.#runtimes.clear()
+  }
+
+  async #rounds(): Promise<void> {
+    do {
+      this.#again = false
+      try {
+        await this.#round()
+      } catch (error) {
+        this.#failed('the links could not be reconciled', error)
+      }
+    } while (this.#again && !this.#stopped)
+    this.#running = undefined
+  }
+
+  async #round(): Promise<void> {
+    const { desired, journal, logger } = this.#context
+    // What follows must not wait for the state topic: it may be what ends the fetching of a wrong source.
+    await journal.certain().catch(error => this.#failed('the outcome of the last state write is unknown', error))
+    for (const [linkId, runtime] of this.#runtimes) {
+      if (desired.link(linkId) && desired.problemOf(linkId) === undefined) continue
+      this.#runtimes.delete(linkId)
+      await runtime.close()
+    }
+    const coordinates = this.#context.coordinates()
+    if (coordinates)
+      await forgetDeletedTopics(this.#context).catch(error =>
+        this.#failed('could not remove the mirrors of deleted topics', error),
+      )
+    for (const link of desired.links()) {
+      const problem = desired.problemOf(link.linkId)
+      if (problem !== undefined) {
+        logger.error('a link is stopped', { link: link.name, problem })
+        continue
+      }
+      await this.#runtimeOf(link.linkId)?.apply(link, desired.mirrorsOf(link.linkId))
+    }
+    if (coordinates) this.#continueUnfinished()
+  }
+
+  #runtimeOf(linkId: Uuid): LinkRuntime | undefined {
+    const known = this.#runtimes.get(linkId)
+    const link = this.#context.desired.link(linkId)
+    if (known || !link) return known
+    const runtime = new LinkRuntime(link, this.#context, () => void this.run())
+    this.#runtimes.set(linkId, runtime)
+    return runtime
+  }
+
+  /** What a crash or a failure left half done, driven to its end beside the rounds. */
+  #continueUnfinished(): void {
+    const { desired } = this.#context
+    for (const creation of desired.creations()) {
+      const { linkId, mirrorTopic } = creation
+      if (desired.problemOf(linkId) !== undefined) continue
+      this.#continue(topicNameQueue(mirrorTopic), () => finishMirrorCreation(this.#context, creation))
+    }
+    const unfinished = desired.mirrors().filter(record => record.stopping || isRestoring(record) || isReturning(record))
+    for (const [linkId, records] of Map.groupBy(unfinished, record => record.linkId))
+      if (desired.problemOf(linkId) === undefined) this.#continueMirrors(records)
+    for (const { linkId, deletingSinceMs } of desired.links()) {
+      if (deletingSinceMs === undefined || desired.problemOf(linkId) !== undefined) continue
+      this.#continue(`deletion of ${linkQueue(linkId)}`, () => finishLinkDeletion(this.#context, linkId))
+    }
+  }
+
+  /** The stops of one link run as one set, and so do its restores. */
+  #continueMirrors(records: readonly MirrorRecord[]): void {
+    const context = this.#context
+    const stops = new Phases(context.clock)
+    const restores = new Phases(context.clock)
+    for (const { linkId, mirrorTopic, topicId, stopping } of records) {
+      const id = { linkId, mirrorTopic, topicId }
+      if (stopping)
+        this.#continue(mirrorQueue(id), async () => {
+          const record = context.desired.mirror(linkId, mirrorTopic)
+          if (record?.topicId === topicId && record.stopping) await stops.run(phase => continueStop(context, id, phase))
+        })
+      else
+        this.#continue(`restore of ${mirrorQueue(id)}`, () =>
+          context.operations.run(mirrorQueue(id), async () => {
+            await restores.run(phase => continueRestore(context, id, phase))
+            await finishGivingBack(context, id)
+          }),
+        )
+    }
+  }
+
+  /** One attempt at a time per thing, behind whoever is at it for somebody; every job looks first what is left to do. */
+  #continue(queue: string, job: () => Promise<unknown>): void {
+    const { operations } = this.#context
+    if (this.#continuing.has(queue) || this.#stopped) return
+    const attempt = operations
+      .run(queue, job)
+      .then(
+        () => this.#backoff.reset(),
+        error => this.#failed(`an unfinished operation (${queue}) will be retried`, error),
+      )
+      .finally(() => this.#continuing.delete(queue))
+    this.#continuing.set(queue, attempt)
+  }
+
+  #failed(what: string, error: unknown): void {
+    this.#context.logger.warn(what, { error: messageOf(error) })
+    this.retry()
+  }
+
+  /** Another round after the backoff. */
+  retry(): void {
+    const { clock } = this.#context
+    if (this.#stopped) return
+    // The topics of a set fail together. They count as one failure.
+    this.#retry ??= clock.after(this.#backoff.nextMs(), () => {
+      this.#retry = undefined
+      void this.run()
+    })
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The walk of a restore from its durable beginning to a mirror that follows: nobody can write any more, the common points are found
+ * and durable, the tails are cut. Continued by the reconciler after a crash; every step may be repeated.
+ */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf, OperationalError } from '../../../core/errors.ts'
+import { linkError } from '../../api/errors.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { isReturning } from '../../state/fenced-mirror.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import type { Phase } from '../../state/phases.ts'
+import type { CutRecord, MirrorRecord } from '../../state/records/mirror-record.ts'
+import { settleGroups } from '../../tasks/groups/settle-groups.ts'
+import { finishGivingBack } from '../../tasks/reversal/return-source.ts'
+import { cutTails, exportPaths } from './cut-tails.ts'
+import { finishGivingUp, giveUpRestore } from './give-up-restore.ts'
+import { planRestore } from './plan-restore.ts'
+
+/** What was decided to be cut. */
+export interface DecidedRestore {
+  readonly cuts: readonly CutRecord[]
+  readonly warnings: readonly string[]
+}
+
+export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
+  stopping === undefined && (state === 'PENDING_SETUP_FOR_RESTORE' || state === 'PENDING_RESTORE')
+
+/** Called inside the mirror's queue. Rejects with the reason that stands in the way now; then it is tried again. */
+export async function continueRestore(context: OperationContext, id: MirrorId, phase: Phase): Promise<void> {
+  const record = context.desired.mirror(id.linkId, id.mirrorTopic)
+  if (!record || record.topicId !== (id.topicId ?? record.topicId) || !isRestoring(record)) return
+  try {
+    if (isReturning(record)) return await finishGivingBack(context, id)
+    if (record.restore?.givenUp !== undefined) return await finishGivingUp(context, id)
+    if (record.state === 'PENDING_SETUP_FOR_RESTORE') await decideRestore(context, id, phase)
+    await finishRestore(context, id, phase)
+  } catch (error) {
+    await tellReason(context, id, messageOf(error))
+    throw error
+  }
+}
+
+/**
+ * From the first durable record on nobody writes the topic: where its counterpart parts from it is found once more, and durable
+ * when this resolves. Where it cannot be restored, it becomes what it was before, and this rejects with MIRROR_CANNOT_RESTORE.
+ */
+export async function decideRestore(context: OperationContext, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
+  const { topicId, linkId, mirrorTopic } = context.changes.current(id)
+  const link = context.desired.link(linkId)
+  const topic = context.destination.topicById(topicId)
+  if (!link || !topic) throw linkError('MIRROR_NOT_FOUND', { topic: mirrorTopic, link: link?.name ?? linkId })
+  await phase.barrier()
+  await context.destination.fence.enclose(topicId)
+  await mapAll([...Array(topic.partitions).keys()], async partition => {
+    const log = await context.destination.openMirrorLog(topicId, partition)
+    // Whatever was on its way when the topic was fenced is written by then: changes of a log run one after the other.
+    await log.raiseLogStart(0)
+    await log.flush()
+  })
+  await phase.barrier()
+  // The other side may want the same: each shows what it is about to do before it looks, so at least one sees the other.
+  await context.published()
+  try {
+    const { cuts, warnings } = await planRestore(context, link, { name: mirrorTopic, phase })
+    await phase.barrier()
+    const records = sum(cuts)
+    const reason = `${records} record(s) that the remote cluster does not have are being truncated`
+    await context.changes.transition(id, { event: 'caughtUp', reason }, record => {
+      const givenUp = record.restore?.givenUp ?? record.reversal?.givenUp
+      if (givenUp !== undefined) throw new Error(`the restore was cancelled: ${givenUp}`)
+      if (!record.restore) return record
+      return { ...record, startOffsets: starts(record, cuts), restore: { ...record.restore, cuts } }
+    })
+    return { cuts, warnings }
+  } catch (error) {
+    const isFinal = error instanceof OperationalError && !error.row.retriable
+    if (isFinal) await stayAsBefore(context, id, `not restored: ${error.message}`)
+    throw error
+  }
+}
+
+/** Whoever was about to be reversed stays closed. */
+async function stayAsBefore(context: OperationContext, id: MirrorId, reason: string): Promise<void> {
+  const { changes } = context
+  if (changes.current(id).reversal) await changes.transition(id, { event: 'peerReverses', reason })
+  else await giveUpRestore(context, id, reason)
+}
+
+/** One for each partition that there is by then. */
+const starts = ({ startOffsets }: MirrorRecord, cuts: readonly CutRecord[]): number[] =>
+  cuts.map(({ partition }) => startOffsets[partition] ?? 0)
+
+async function finishRestore(context: OperationContext, id: MirrorId, phase: Phase): Promise<void> {
+  const record = context.changes.current(id)
+  if (record.state !== 'PENDING_RESTORE' || !record.restore) return
+  const { paused, cuts } = record.restore
+  // Others may have come to lead it since it was decided.
+  if (context.destination.fence.hasOtherLeaders) await context.destination.fence.enclose(record.topicId)
+  await cutTails(context, record, phase)
+  const groups = await phase.once(settleGroups, context, record)
+  if (sum(cuts) > 0) context.incidents.count('fork')
+  const places = cuts.map(({ partition, offset, messages }) => `${partition} to ${offset} (${messages})`)
+  const paths = exportPaths(context, record)
+  const exported = paths.length === 0 ? '' : `; exported to ${listed(paths)}`
+  const reason = `restored, truncated: ${listed(places)}${exported}${groups}`
+  await context.changes.transition(id, { event: 'caughtUp', reason, paused }, next => ({ ...next, stopPoints: [] }))
+  context.logger.info('restored a topic as a mirror', { topic: id.mirrorTopic, recordsCut: sum(cuts) })
+}
+
+/** In a history nobody reads hundreds of them. */
+function listed(texts: readonly string[]): string {
+  const shown = texts.slice(0, 20).join(', ')
+  return texts.length > 20 ? `${shown} and ${texts.length - 20} more` : shown
+}
+
+export const sum = (cuts: readonly CutRecord[]): number => cuts.reduce((total, { messages }) => total + messages, 0)
+
+async function tellReason(context: OperationContext, id: MirrorId, reason: string): Promise<void> {
+  const record = context.desired.mirror(id.linkId, id.mirrorTopic)
+  if (!record || !isRestoring(record) || record.reason === reason) return
+  await context.changes.update(id, current => (isRestoring(current) ? { ...current, reason } : current))
+}

@@ -1,0 +1,84 @@
+/**
+ * Truncate-and-restore of a mirror that failed because of foreign records. It works on any link, because the mirror's
+ * own leader epochs show where they begin. The topic goes straight to PENDING_RESTORE and is never writable in between.
+ */
+
+import { mapBounded } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { linkError } from '../../api/errors.ts'
+import { findCutPoint } from '../../mirror/partition/cut-point.ts'
+import { countRecords } from '../../mirror/partition/divergent-tail.ts'
+import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
+import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
+import { askSource, requireRunning } from '../../runtime/ask-source.ts'
+import { assertTransition } from '../../runtime/assert-transition.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import { mirrorQueue } from '../../state/mirror-queue.ts'
+import type { CutRecord, RestoreRecord } from '../../state/records/mirror-record.ts'
+import { type DecidedRestore, sum } from './continue-restore.ts'
+import { exportPaths } from './cut-tails.ts'
+
+const parallel = 8
+
+/** Resolves when the truncation offsets are durable. The reconciler exports the records and truncates the logs. */
+export async function repairMirror(context: OperationContext, id: MirrorId, paused: boolean): Promise<DecidedRestore> {
+  const { topicId, stateEpoch } = context.changes.current(id)
+  const { cuts, warnings } = await planRepair(context, id)
+  const plan = context.destination.fence.plan(topicId)
+  const sinceMs = context.clock.nowMs()
+  const restore: RestoreRecord = { paused, exportsTail: true, sinceMs, cuts, plan, givenUp: undefined }
+  const reason = `exporting and truncating ${sum(cuts)} record(s)`
+  const record = await context.operations.run(mirrorQueue(id), () => {
+    if (context.changes.current(id).stateEpoch !== stateEpoch)
+      throw refusal(id, 'its state has just changed. Try again')
+    return context.changes.transition({ ...id, topicId }, { event: 'restore', reason }, next => ({ ...next, restore }))
+  })
+  void context.reconcile()
+  const paths = record ? exportPaths(context, record) : []
+  return { cuts, warnings: [...warnings, ...paths.map(path => `The link coordinator exports the records to ${path}`)] }
+}
+
+export async function previewRepair(context: OperationContext, id: MirrorId): Promise<DecidedRestore> {
+  const { cuts, warnings } = await planRepair(context, id)
+  return {
+    cuts,
+    warnings: [...warnings, 'The records of a failed mirror are always exported before they are truncated.'],
+  }
+}
+
+/** Only partitions with foreign batches are truncated. The others may still be mirroring. */
+async function planRepair(context: OperationContext, id: MirrorId): Promise<DecidedRestore> {
+  const { desired, destination } = context
+  const record = assertTransition(context, id, 'restore')
+  if (!context.tailExports) throw refusal(id, 'this node cannot export records')
+  const { topicId, sourceTopic } = record
+  const { source } = requireRunning(context, id.linkId)
+  return await askSource(desired.link(id.linkId)?.name ?? id.linkId, async () => {
+    const [topic] = await source.describeTopics([sourceTopic])
+    if (!topic || !isSameTopicId(topic.topicId, record.sourceTopicId))
+      throw refusal(id, `the source topic '${sourceTopic}' was deleted or recreated`)
+    const warnings: string[] = []
+    const cuts = await mapBounded(
+      [...record.startOffsets.keys()],
+      parallel,
+      async (partition): Promise<CutRecord[]> => {
+        const log = await destination.openEndingLog(topicId, partition).catch(error => {
+          throw refusal(id, `partition ${partition} is not available (${messageOf(error)}). Try again`)
+        })
+        const limit = await firstForeignOffset(desired, record, { partition, log })
+        if (limit === undefined) return []
+        const found = await findCutPoint({ source, sourceTopic, partition, log }, limit)
+        if (typeof found === 'string') throw refusal(id, `partition ${partition}: ${found}`)
+        warnings.push(...found.warnings.map(warning => `Partition ${partition}: ${warning}.`))
+        const { offset, sourceEpoch } = found
+        const messages = await countRecords(log, offset)
+        return [{ partition, offset, endOffset: log.state().logEndOffset, messages, sourceEpoch }]
+      },
+    )
+    return { cuts: cuts.flat(), warnings }
+  })
+}
+
+const refusal = ({ mirrorTopic }: MirrorId, reason: string): Error =>
+  linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })

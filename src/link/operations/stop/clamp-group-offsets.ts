@@ -1,0 +1,115 @@
+/**
+ * When a mirror stops, no offset that its link wrote for a group lies beyond the log's end: the log may have lost data since, in a
+ * crash of the machine or a truncation. Called by stop-mirror.
+ */
+import { messageOf } from '../../../core/errors.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { groupPrefixOf } from '../../config/topic-rules.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { patiently } from '../../state/patience.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
+import { consumerGroupKind, type GroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
+import { clampedOffset, placeText, recordOf } from '../../tasks/groups/plan-group.ts'
+
+/** A group that has to be clamped and cannot be holds up a stop so long at most, all groups together. */
+const patienceMs = 5000
+
+interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic'> {
+  /** Index = partition; -1 = unknown. */
+  readonly endOffsets: readonly number[]
+}
+
+/**
+ * Clamps each synced group once for all these mirrors of one link. A mirror waits only for its own groups. A group that
+ * keeps failing is logged and does not block the stop.
+ */
+export async function clampGroupOffsets(
+  context: OperationContext,
+  mirrors: readonly StoppedMirror[],
+): Promise<Promise<unknown>[]> {
+  const { desired, clock, logger } = context
+  const runtime = mirrors[0] && context.runtime(mirrors[0].linkId)
+  if (!runtime?.configs.must('consumer.offset.sync.enable')) return mirrors.map(() => Promise.resolve())
+  const { linkId, configs, groupStates } = runtime
+  const ends = new Map(mirrors.map(({ mirrorTopic, endOffsets }) => [mirrorTopic, endOffsets]))
+  const endOf: Clamp['endOf'] = ({ topic, partition }) => {
+    const end = ends.get(topic)?.[partition] ?? -1
+    return end < 0 ? Number.POSITIVE_INFINITY : end
+  }
+  const patience = { clock, untilMs: clock.monotonicMs() + patienceMs }
+  const clamp = async (group: string, topics: readonly string[]): Promise<void> => {
+    try {
+      const partitions = await patiently(patience, () =>
+        groupStates.turns.run(group, () => clampEither(context, { linkId, group, endOf })),
+      )
+      if (partitions > 0)
+        logger.warn('group offsets were reset to the log end of a stopped mirror', { group, topics, partitions })
+    } catch (error) {
+      logger.warn('group offsets may be beyond the log end of a stopped mirror', {
+        group,
+        topics,
+        reason: messageOf(error),
+      })
+    }
+  }
+  const clamps = new Map(mirrors.map(({ mirrorTopic }): [string, Promise<void>[]] => [mirrorTopic, []]))
+  for (const group of desired.groupsWrittenBy(linkId).filter(syncedGroups(configs))) {
+    const beyond = desired
+      .groupOffsets(linkId, group)
+      .filter(own => Math.max(own.offset, own.previousOffset) > endOf(own))
+    if (beyond.length === 0) continue
+    const topics = [...new Set(beyond.map(({ topic }) => topic))]
+    const clamped = clamp(group, topics)
+    for (const topic of topics) clamps.get(topic)?.push(clamped)
+  }
+  return mirrors.map(({ mirrorTopic }) => Promise.all(clamps.get(mirrorTopic) ?? []))
+}
+
+/** Says of a group of this cluster whether the link syncs it. */
+function syncedGroups(configs: LinkConfigs): (group: string) => boolean {
+  const prefix = groupPrefixOf(configs)
+  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  return group => group.startsWith(prefix) && isSelectedFor(filters, group.slice(prefix.length), 'LOCAL_MIRROR')
+}
+
+interface Clamp {
+  readonly group: string
+  readonly linkId: Uuid
+  /** Infinite for a partition that is not to be clamped. */
+  readonly endOf: (place: { readonly topic: string; readonly partition: number }) => number
+}
+
+/** A group is of one kind; of another one it has no offsets. */
+async function clampEither(context: OperationContext, clamp: Clamp): Promise<number> {
+  let count = 0
+  for (const kind of [consumerGroupKind, shareGroupKind])
+    if (kind.missingHere(context.destination) === undefined) count += await clampGroup(context, { ...clamp, kind })
+  return count
+}
+
+/** Resolves to the number of offsets that were set. Durable in the link's record before they are committed, as in every sync. */
+async function clampGroup(
+  { desired, destination, linkChanges }: OperationContext,
+  { linkId, group, endOf, kind }: Clamp & { readonly kind: GroupKind },
+): Promise<number> {
+  const written = desired.groupOffsets(linkId, group)
+  const ours = new Map(written.map(offset => [placeText(offset), offset]))
+  const found = await kind.here(destination, group)
+  if (found.kind !== 'offsets') throw new Error(found.message)
+  const writes = found.offsets
+    .filter(here => {
+      const own = ours.get(placeText(here))
+      const isOurs = here.offset === own?.offset || here.offset === own?.previousOffset
+      return isOurs && here.offset > endOf(here)
+    })
+    .map(here => clampedOffset(here, { logStartOffset: 0, highWatermark: endOf(here) }))
+  if (writes.length === 0) return 0
+  const next = recordOf(writes, { here: found.offsets, written })
+  await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
+  const outcome = await kind.write(destination, group, writes)
+  if (outcome.kind !== 'committed') throw new Error(`the commit was refused: ${outcome.kind}`)
+  return writes.length
+}

@@ -1,0 +1,185 @@
+/**
+ * The last offset sync before a failover, once for all topics of the request, and the report on each group. It never
+ * fails the failover and does not wait for a periodic round, which may be stuck on a dead source.
+ */
+import { messageOf } from '../../../core/errors.ts'
+import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import type { GroupOffsetAge, GroupOffsetView } from '../../api/group-offset-view.ts'
+import { SourceError } from '../../ports/index.ts'
+import { groupsOf } from '../../runtime/group-rounds.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { withDeadline } from '../../state/deadline.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { groupKinds } from '../../tasks/groups/group-kinds.ts'
+import { type GroupOffsetsParts, groupsBehind, syncGroupOffsets } from '../../tasks/groups/group-offsets-sync.ts'
+import { keepGroupOffsets } from '../../tasks/groups/group-offsets-upkeep.ts'
+import { holdsSourceLog, localMirrors } from '../../tasks/groups/synced-topics.ts'
+import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
+import { checkGroupOffsets } from './check-group-offsets.ts'
+
+/** A source that has not responded by then counts as dead. */
+const FIRST_RESPONSE_MS = 800
+/** The limit for a source that responds. A sync takes about five round trips. */
+const SYNC_MS = 3000
+const NAMED_GROUPS_MAX = 10
+
+/** Adds the report on the groups to the row of one topic. */
+type RowReport = (row: AlterMirrorRow) => AlterMirrorRow
+
+/** Syncs the offsets of these topics. It must finish before their failover is accepted, which ends all syncs. */
+export async function syncOffsetsForFailover(
+  context: OperationContext,
+  link: LinkRecord,
+  topics: readonly string[],
+): Promise<RowReport> {
+  const scope = scopeOf(context, link, topics)
+  if (!scope) return row => row
+  const { mirrors, states, partsOf } = scope
+  const sequence = states.nextSequence()
+  const upkeep = withDeadline(context.clock, FIRST_RESPONSE_MS, signal =>
+    Promise.all(partsOf(signal).map(parts => keepGroupOffsets(parts, mirrors, { checksAll: true }))),
+  ).catch(error => context.logger.warn('group offsets were not synced before a failover', { error: messageOf(error) }))
+  const problem = await whileSourceResponds(context, scope, async parts => {
+    const [error] = await syncGroupOffsets(parts, localMirrors(parts, mirrors))
+    if (error) throw new Error(error.message)
+  })
+  await upkeep
+  const views = states.all().map((row): GroupOffsetView => {
+    const view = recordedView(row, context.clock.nowMs())
+    const isMissed = row.state === 'SYNCED' && row.commit.sequence < sequence
+    return isMissed ? { ...view, state: 'STALE', reason: 'the final sync did not cover this offset' } : view
+  })
+  const byTopic = viewsByTopic(views, mirrors)
+  return row => {
+    const ofTopic = byTopic.get(row.mirrorTopicName)
+    if (!ofTopic) return row
+    const groups = summarize(ofTopic, row)
+    const warnings = [
+      ...(problem === undefined ? [] : [`The final offset sync failed (${problem}). ${REPROCESSING}`]),
+      ...unsyncedWarning(groups, problem),
+    ]
+    return withGroups(row, groups, warnings)
+  }
+}
+
+/** Reports how the groups stand now, within the same time limits. It commits nothing. */
+export async function previewOffsetsForFailover(
+  context: OperationContext,
+  link: LinkRecord,
+  topics: readonly string[],
+): Promise<RowReport> {
+  const scope = scopeOf(context, link, topics)
+  if (!scope) return row => row
+  const compared: Awaited<ReturnType<typeof groupsBehind>>[] = []
+  const [problem] = await Promise.all([
+    whileSourceResponds(context, scope, async parts => {
+      compared.push(await groupsBehind(parts, scope.mirrors))
+    }),
+    checkGroupOffsets(context, link.linkId),
+  ])
+  const byTopic = viewsByTopic(groupOffsetViews(context, link.name), scope.mirrors)
+  return row => {
+    const ofTopic = byTopic.get(row.mirrorTopicName)
+    if (!ofTopic) return row
+    const groups = new Map(summarize(ofTopic, row).map(summary => [summary.group, summary]))
+    const downgrade = (names: readonly string[], change: Pick<GroupOffsetAge, 'state' | 'reason'>) => {
+      for (const group of names) {
+        const { state = 'SYNCED', ageMs = null } = groups.get(group) ?? {}
+        if (state === 'SYNCED') groups.set(group, { group, ageMs, ...change })
+      }
+    }
+    for (const { behind, inUse } of compared.flatMap(ofKind => ofKind.get(row.mirrorTopicName) ?? [])) {
+      downgrade(inUse, { state: 'IN_USE', reason: 'the group has active members on this cluster' })
+      downgrade(behind, { state: 'STALE', reason: 'the source has a newer commit; a failover syncs it first' })
+    }
+    if (problem === undefined) return withGroups(row, [...groups.values()], [])
+    downgrade([...groups.keys()], { state: 'STALE', reason: 'the source cannot be read' })
+    return withGroups(
+      row,
+      [...groups.values()],
+      [`A final offset sync is not possible now (${problem}). ${REPROCESSING}`],
+    )
+  }
+}
+
+const REPROCESSING =
+  'Consumers resume from the last synced offsets and process later records again, even with exactly-once semantics.'
+
+/** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
+function scopeOf(context: OperationContext, { linkId }: LinkRecord, topics: readonly string[]) {
+  const { source, configs, groupStates } = context.runtime(linkId) ?? {}
+  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
+  if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
+  const partsOf = (signal: AbortSignal) =>
+    groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }))
+  return { mirrors, source, states: groupStates, partsOf }
+}
+
+/** Runs `work` for each kind of group within both time limits. Resolves to the first problem, if there is one. */
+async function whileSourceResponds(
+  { clock }: OperationContext,
+  { source, mirrors, partsOf }: NonNullable<ReturnType<typeof scopeOf>>,
+  work: (parts: GroupOffsetsParts) => Promise<void>,
+): Promise<string | undefined> {
+  const oneTopic = mirrors.slice(0, 1).map(({ sourceTopic }) => sourceTopic)
+  try {
+    return await withDeadline(clock, SYNC_MS, async signal => {
+      await withDeadline(clock, FIRST_RESPONSE_MS, probe => source.describeTopics(oneTopic, probe).catch(unlessRefusal))
+      const results = await Promise.allSettled(partsOf(signal).map(work))
+      const failed = results.find(result => result.status === 'rejected')
+      return failed && messageOf(failed.reason)
+    })
+  } catch (error) {
+    return messageOf(error)
+  }
+}
+
+/** An error about the one topic still proves that the source responds. */
+function unlessRefusal(error: unknown): void {
+  if (!(error instanceof SourceError && ['authorization', 'retriable'].includes(error.failure))) throw error
+}
+
+function viewsByTopic(
+  views: readonly GroupOffsetView[],
+  mirrors: readonly MirrorRecord[],
+): Map<string, GroupOffsetView[]> {
+  const byTopic = new Map(mirrors.map(({ mirrorTopic }): [string, GroupOffsetView[]] => [mirrorTopic, []]))
+  for (const view of views) if (view.topicType === 'LOCAL_MIRROR') byTopic.get(view.topic)?.push(view)
+  return byTopic
+}
+
+/** One entry per group, with its oldest age and the state of its first partition that is not SYNCED. */
+function summarize(views: readonly GroupOffsetView[], { partitions }: AlterMirrorRow): GroupOffsetAge[] {
+  const stopOffsets = new Map(partitions.map(({ partition, stopOffset }) => [partition, stopOffset]))
+  const atStop = views.map((view): GroupOffsetView => {
+    const stopOffset = stopOffsets.get(view.partition) ?? view.sourceOffset
+    if (view.sourceOffset <= stopOffset || (view.state !== 'SYNCED' && view.state !== 'STALE')) return view
+    const reason = `the group committed offset ${view.sourceOffset}, but the log ends at ${stopOffset}`
+    return { ...view, state: 'CLAMPED', reason }
+  })
+  return [...Map.groupBy(atStop, view => view.group)].map(([group, rows]) => {
+    const { state = 'SYNCED', reason = null } = rows.find(row => row.state !== 'SYNCED') ?? {}
+    const ages = rows.flatMap(({ ageMs }) => ageMs ?? [])
+    return { group, state, reason, ageMs: ages.length < rows.length ? null : Math.max(...ages) }
+  })
+}
+
+/** A failed sync has its own warning, which covers all groups. */
+function unsyncedWarning(groups: readonly GroupOffsetAge[], problem: string | undefined): string[] {
+  const names = groups.filter(({ state }) => state !== 'SYNCED').map(({ group, state }) => `${group} (${state})`)
+  if (names.length === 0 || problem !== undefined) return []
+  const more = names.length > NAMED_GROUPS_MAX ? ` and ${names.length - NAMED_GROUPS_MAX} more` : ''
+  return [
+    `These groups may not resume from the source's last commit: ${names.slice(0, NAMED_GROUPS_MAX).join(', ')}${more}.`,
+  ]
+}
+
+function withGroups(
+  row: AlterMirrorRow,
+  groups: readonly GroupOffsetAge[],
+  warnings: readonly string[],
+): AlterMirrorRow {
+  const groupOffsets = groups.toSorted((a, b) => (a.group < b.group ? -1 : 1))
+  return { ...row, groupOffsets, warnings: [...(row.warnings ?? []), ...warnings] }
+}

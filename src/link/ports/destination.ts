@@ -1,0 +1,76 @@
+/** The local cluster. `src/destination` implements it. A partition can be led by any of its brokers. */
+
+import type { Uuid } from '../../core/uuid.ts'
+import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
+import type { WriteFence } from './fence-ports.ts'
+import type { DestinationGroups } from './group-ports.ts'
+import type { MirrorLog } from './logs.ts'
+import type { AbortedTransactions } from './transaction-ports.ts'
+
+export interface DestinationTopic {
+  readonly name: string
+  readonly topicId: Uuid
+  readonly partitions: number
+}
+
+/** One topic config of this cluster. */
+export interface DestinationTopicConfig {
+  /** The value that holds. */
+  readonly value: string | null
+  /** The topic has an override of its own. */
+  readonly overridden: boolean
+  /** What would hold without it. */
+  readonly inherited: string | null
+}
+
+export type CreateTopicResult =
+  | { readonly ok: true; readonly topic: DestinationTopic }
+  | { readonly ok: false; readonly reason: 'exists' | 'invalid' | 'failed'; readonly message: string }
+
+/** This cluster as the link engine sees it. */
+export interface Destination extends DestinationGroups {
+  readonly clusterId: string
+  topic(name: string): DestinationTopic | undefined
+  topicById(topicId: Uuid): DestinationTopic | undefined
+  /** What a new topic would have for this topic config; undefined = a key that is not known here. */
+  defaultTopicConfig(key: string): string | null | undefined
+  /** What a topic config is now; undefined = a key that is not known here, or no such topic. */
+  topicConfig(topicId: Uuid, key: string): DestinationTopicConfig | undefined
+  /** Sets overrides, or with null removes them; other keys stay. Rejects with the reason, having changed nothing. */
+  alterTopicConfigs(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void>
+  createTopic(
+    request: { name: string; partitions: number; replicationFactor: number; configs: ReadonlyMap<string, string> },
+    options: { validateOnly: boolean },
+  ): Promise<CreateTopicResult>
+  /** Grows the topic to `count` partitions; resolves when it has them, at once if it had. */
+  createPartitions(topicId: Uuid, count: number): Promise<void>
+  /** Called after topics appeared or went (also those of others). Returns the function that stops the calls. */
+  onTopicsChanged(listener: () => void): () => void
+  /** Does this node lead the partition? Then it is mirrored here. Answers from memory; changes are told by `onTopicsChanged`. */
+  leads(topicId: Uuid, partition: number): boolean
+  /** The log of a partition that this node leads, to be mirrored into; rejects while it does not. */
+  openLedLog(topicId: Uuid, partition: number): Promise<MirrorLog>
+  /** The log of a mirror partition, on whichever node mirrors it; rejects while it cannot be reached. */
+  openMirrorLog(topicId: Uuid, partition: number): Promise<MirrorLog>
+  /** The log of any partition wherever it is led, to be looked at, or ended as a mirror's; nothing can be mirrored into it. */
+  openEndingLog(topicId: Uuid, partition: number): Promise<MirrorLog>
+  /** True if a producer of this cluster may have this id, or may get it despite `raiseProducerIds`. */
+  mayUseProducerId(producerId: bigint): boolean
+  /** The producers for which the partition's in-sync Kafka replicas have state. */
+  followerProducerIds(topicId: Uuid, partition: number): Promise<readonly bigint[]>
+  /** Makes later producer id blocks start above `highest` or, if that is out of reach, above the nearer `mirrored` ids. */
+  raiseProducerIds(highest: bigint, mirrored: ReadonlySet<bigint>): Promise<void>
+  readonly fence: WriteFence
+  /**
+   * Aborts what these producers have open in the topic, as time-outs would: they learn of it. Resolves to how many, and to how many more
+   * are about to end; rejects where that cannot be known now. Absent where there are no coordinators.
+   */
+  abortTransactions?(topic: string, producerIds: ReadonlySet<bigint>): Promise<AbortedTransactions>
+  acls(): ClusterAcls
+  /** Resolves to those that were refused; one that is there already is none of them. */
+  createAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]>
+  /** Resolves to those that could not be deleted; one that is not there is none of them. */
+  deleteAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]>
+  /** Has somebody of this name SCRAM credentials here? */
+  hasLogin(user: string): boolean
+}

@@ -1,0 +1,228 @@
+/**
+ * What stands between a source topic and its mirror, one condition at a time. Pure. The creation of mirrors, automatic creation,
+ * the list of source topics and explain all ask here, so that none of them knows other rules than the rest.
+ */
+import type { OperationalError } from '../../../core/errors.ts'
+import { linkError } from '../../api/errors.ts'
+import { decidingFilters, filterText } from '../../config/name-filters.ts'
+import { isLeftOutOfAutoCreate, isNeverMirrored, topicNameProblem } from '../../config/topic-rules.ts'
+import { linkErrorOf } from '../../state/link-health.ts'
+import type { TopicOrigin } from '../status/topic-origins.ts'
+import type { AtSource, LinkFacts, NameOwner, TopicFacts } from './topic-facts.ts'
+
+export type ConditionName =
+  | 'LINK_NOT_PAUSED'
+  | 'SOURCE_REACHABLE'
+  | 'MAY_BE_MIRRORED'
+  | 'SOURCE_TOPIC_EXISTS'
+  | 'SOURCE_TOPIC_READABLE'
+  | 'NO_LOOP'
+  | 'SOURCE_IS_NO_MIRROR'
+  | 'NAME_IS_FREE'
+  | 'AUTO_CREATE_ENABLED'
+  | 'INCLUDED_BY_FILTER'
+  | 'NOT_EXCLUDED_BY_FILTER'
+  | 'MIRROR_EXISTS'
+  | 'MIRROR_NOT_STOPPED'
+  | 'MIRROR_FOLLOWS'
+  | 'PARTITIONS_FOLLOW'
+
+/** YES = nothing stands in the way here. */
+export interface Condition {
+  readonly name: ConditionName
+  readonly answer: 'YES' | 'NO' | 'UNKNOWN'
+  /** A sentence. */
+  readonly detail: string
+  /** What the reader can do about it. */
+  readonly hint: string | null
+  /** A code for lists, of what is not met; empty for YES. */
+  readonly reason: string
+  /** What whoever asked for this mirror is told. */
+  readonly refusal?: OperationalError
+}
+
+export const met = (name: ConditionName, detail: string): Condition => {
+  return { name, answer: 'YES', detail, hint: null, reason: '' }
+}
+
+export const unmet = (name: ConditionName, reason: string, more: { detail: string; hint?: string }): Condition => {
+  return { name, answer: 'NO', detail: more.detail, hint: more.hint ?? null, reason }
+}
+
+const untold = (name: ConditionName, reason: string, more: { detail: string; hint?: string }): Condition => {
+  return { ...unmet(name, reason, more), answer: 'UNKNOWN' }
+}
+
+const refused = (name: ConditionName, reason: string, refusal: OperationalError): Condition => {
+  const { message: detail, hint = null } = refusal
+  return { name, answer: 'NO', detail, hint, reason, refusal }
+}
+
+/** May a topic of this name become a mirror under that one at all? */
+export function mayBeMirrored(sourceTopic: string, mirrorTopic: string): Condition {
+  const name = 'MAY_BE_MIRRORED'
+  for (const topic of new Set([sourceTopic, mirrorTopic])) {
+    const problem = topicNameProblem(topic)
+    if (problem) return refused(name, 'INVALID_TOPIC', linkError('TOPIC_NAME_INVALID', { topic, problem }))
+    if (isNeverMirrored(topic)) return refused(name, 'NEVER_MIRRORED', linkError('SOURCE_TOPIC_REFUSED', { topic }))
+  }
+  return met(name, 'The topic is not an internal topic.')
+}
+
+export function existsAtSource(topic: string, link: string, atSource: AtSource): Condition {
+  const name = 'SOURCE_TOPIC_EXISTS'
+  switch (atSource.kind) {
+    case 'found':
+      return met(name, `The topic exists at the source, with ${atSource.topic.partitions.length} partition(s).`)
+    case 'missing': {
+      const refusal = linkError('SOURCE_TOPIC_NOT_FOUND', { topic, link })
+      const hint =
+        'Check the topic name. If the source uses ACLs, grant DESCRIBE, READ and DESCRIBE_CONFIGS on the topic.'
+      return { ...refused(name, 'SOURCE_TOPIC_NOT_FOUND', refusal), hint }
+    }
+    case 'refused': {
+      const hint = "Grant the link's principal DESCRIBE, READ and DESCRIBE_CONFIGS on the source topic."
+      return unmet(name, 'AUTHORIZATION_ERROR', {
+        detail: `The link is not authorized to describe the topic: ${atSource.message}.`,
+        hint,
+      })
+    }
+    case 'unanswered':
+      return untold(name, 'SOURCE_UNAVAILABLE', { detail: `The request to the source failed: ${atSource.message}.` })
+  }
+}
+
+export function readableAtSource(atSource: AtSource): Condition {
+  const name = 'SOURCE_TOPIC_READABLE'
+  if (atSource.kind !== 'found')
+    return untold(name, 'SOURCE_TOPIC_NOT_FOUND', { detail: 'The source returned no metadata for the topic.' })
+  if (atSource.topic.mayRead === undefined)
+    return untold(name, 'UNKNOWN', { detail: 'The source does not report authorized operations (Kafka below 2.3).' })
+  if (atSource.topic.mayRead) return met(name, 'The link is authorized to read the topic.')
+  const hint = "Grant the link's principal READ on the source topic."
+  return unmet(name, 'AUTHORIZATION_ERROR', {
+    detail: 'The link is authorized to describe the topic, but not to read it.',
+    hint,
+  })
+}
+
+function comesBackNowhere(mirrorTopic: string, origin: TopicOrigin): Condition {
+  const name = 'NO_LOOP'
+  if (origin.kind === 'unknown') return untold(name, 'UNKNOWN', { detail: `Not checked: ${origin.reason}.` })
+  if (origin.kind === 'mirror' && origin.isLoop)
+    return refused(name, 'LOOP', linkError('MIRROR_LOOP', { topic: mirrorTopic, of: origin.of }))
+  return met(name, 'The source topic does not mirror a topic of this cluster.')
+}
+
+/** Only asked where the link has a prefix: two such links would mirror each other's mirrors for ever. */
+function isOriginal(origin: TopicOrigin): Condition {
+  const name = 'SOURCE_IS_NO_MIRROR'
+  if (origin.kind === 'ordinary') return met(name, 'The source topic is not a mirror.')
+  if (origin.kind === 'mirror') {
+    const detail = `The source topic is a mirror (of ${origin.of}), and a link with a prefix does not auto-create mirrors of mirrors.`
+    return unmet(name, 'SOURCE_IS_MIRROR', { detail, hint: 'Create the mirror manually.' })
+  }
+  if (origin.publishesNothing) return met(name, `The source has no known mirrors: ${origin.reason}.`)
+  const hint = "Grant the link's principal READ and DESCRIBE on __lockstep_status at the source."
+  return untold(name, 'SOURCE_STATUS_UNKNOWN', {
+    detail: `Could not check whether the source topic is a mirror: ${origin.reason}.`,
+    hint,
+  })
+}
+
+export function nameIsFree(topic: string, owner: NameOwner | undefined): Condition {
+  const name = 'NAME_IS_FREE'
+  if (!owner) return met(name, `No other topic on this cluster is named '${topic}'.`)
+  const refusal = linkError('TOPIC_EXISTS', { topic })
+  const hint = 'If the topic on this cluster is not needed, delete it so that the mirror can be created.'
+  if (owner.kind === 'topic') return { ...refused(name, 'TOPIC_EXISTS', refusal), hint }
+  const detail =
+    owner.kind === 'creation'
+      ? `A mirror named '${topic}' is being created.`
+      : `${refusal.message} It is ${owner.state === 'STOPPED' ? 'a stopped mirror' : 'a mirror'} of link '${owner.link}'.`
+  // What was a mirror of another link is ordinary, and may be restored; what is one, or is about to be, may not.
+  const isOrdinary = owner.kind === 'mirror' && owner.state === 'STOPPED'
+  return { ...refused(name, isOrdinary ? 'TOPIC_EXISTS' : 'OTHER_MIRROR', refusal), detail }
+}
+
+function linkIsRunning({ isPaused, name: link }: LinkFacts): Condition {
+  const name = 'LINK_NOT_PAUSED'
+  const hint = 'Set cluster.link.paused=false.'
+  if (isPaused) return unmet(name, 'LINK_PAUSED', { detail: `Cluster link '${link}' is paused.`, hint })
+  return met(name, `Cluster link '${link}' is not paused.`)
+}
+
+function sourceIsReachable({ health }: LinkFacts): Condition {
+  const name = 'SOURCE_REACHABLE'
+  if (!health) return untold(name, 'UNKNOWN', { detail: 'The link has not been started on this node yet.' })
+  if (health.failure === undefined) return met(name, 'The remote cluster is available.')
+  const detail = `A probe of the remote cluster failed (${linkErrorOf(health.failure)}): ${health.message ?? ''}.`
+  const reason = health.state === 'FAILED' ? 'LINK_FAILED' : 'SOURCE_UNAVAILABLE'
+  const hint = 'Describe the link to see its error.'
+  return health.state === 'ACTIVE' ? untold(name, reason, { detail, hint }) : unmet(name, reason, { detail, hint })
+}
+
+function filterConditions({ sourceTopic, link }: TopicFacts): Condition[] {
+  const { autoCreate, filters, name } = link
+  const { include, exclude } = decidingFilters(filters, sourceTopic)
+  const key = 'auto.create.mirror.topics'
+  const enabled = autoCreate
+    ? met('AUTO_CREATE_ENABLED', `Cluster link '${name}' creates mirrors automatically.`)
+    : unmet('AUTO_CREATE_ENABLED', 'AUTO_CREATE_DISABLED', {
+        detail: `No mirror has been created, and auto-creation is disabled on cluster link '${name}'.`,
+        hint: `Create the mirror, or set ${key}.enable=true with ${key}.filters that include it.`,
+      })
+  const included = include
+    ? met('INCLUDED_BY_FILTER', `${filterText(include)} matches the topic.`)
+    : unmet('INCLUDED_BY_FILTER', 'NOT_INCLUDED', {
+        detail: filters.length === 0 ? 'The link has no topic filters.' : 'No INCLUDE filter matches the topic.',
+        hint: `Add a filter to ${key}.filters, or create the mirror manually.`,
+      })
+  const leftOut = isLeftOutOfAutoCreate(sourceTopic)
+  const detail = exclude
+    ? `${filterText(exclude)} matches the topic.`
+    : `'${sourceTopic}' is mirrored only if requested by name.`
+  const excluded =
+    exclude || leftOut
+      ? unmet('NOT_EXCLUDED_BY_FILTER', exclude ? 'EXCLUDED' : 'LEFT_OUT', {
+          detail,
+          hint: exclude ? `Change ${key}.filters, or create the mirror manually.` : 'Create the mirror manually.',
+        })
+      : met('NOT_EXCLUDED_BY_FILTER', 'No EXCLUDE filter matches the topic.')
+  return [enabled, included, excluded]
+}
+
+/** What whoever creates this mirror must have, in the order in which it is told. */
+export function creationConditions({ sourceTopic, mirrorTopic, link, ...facts }: TopicFacts): Condition[] {
+  return [
+    mayBeMirrored(sourceTopic, mirrorTopic),
+    existsAtSource(sourceTopic, link.name, facts.atSource),
+    comesBackNowhere(mirrorTopic, facts.origin),
+    nameIsFree(mirrorTopic, facts.owner),
+  ]
+}
+
+/** What must hold for this mirror to be created without anybody asking for it. */
+export function autoCreateConditions(facts: TopicFacts): Condition[] {
+  const { link, atSource, origin } = facts
+  return [
+    linkIsRunning(link),
+    sourceIsReachable(link),
+    ...creationConditions(facts),
+    readableAtSource(atSource),
+    ...(link.prefix === '' ? [] : [isOriginal(origin)]),
+    ...filterConditions(facts),
+  ]
+}
+
+/** Conditions that must not only be not broken, but known to hold. */
+const mustBeKnown: ReadonlySet<ConditionName> = new Set(['SOURCE_TOPIC_EXISTS', 'SOURCE_IS_NO_MIRROR'])
+
+/** Does it keep the mirror from being created? */
+export const isObstacle = ({ name, answer }: Condition): boolean =>
+  answer === 'NO' || (answer === 'UNKNOWN' && mustBeKnown.has(name))
+
+/** Throws what whoever asked for the mirror is told. */
+export function requireMet({ refusal }: Condition): void {
+  if (refusal) throw refusal
+}

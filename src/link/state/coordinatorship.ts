@@ -1,0 +1,174 @@
+/** Is this node the link coordinator? Replays the state, takes over where this node leads it, and notices when that is over. Run by the engine. */
+import { Backoff } from '../../core/backoff.ts'
+import { type Clock, sleep } from '../../core/clock.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Logger } from '../../core/logger.ts'
+import type { Random } from '../../core/random.ts'
+import type { StateLog, StateRecord } from '../ports/index.ts'
+import type { StateJournal } from './state-journal.ts'
+
+export interface CoordinatorshipOptions {
+  readonly stateLog: StateLog
+  readonly journal: StateJournal
+  readonly onRecords: (records: readonly StateRecord[]) => void
+  /** Describes the secret keys that this node lacks, if any. Other nodes are then preferred as coordinator. */
+  readonly missingKey: () => string | undefined
+  /** The state is known from now on, whoever coordinates. */
+  readonly replayed: () => void
+  /** This node decides from now on: everything that others wrote is known, and nothing of them can follow. */
+  readonly began: () => void
+  /** It does not any more. */
+  readonly ended: () => void
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+export class Coordinatorship {
+  readonly #o: CoordinatorshipOptions
+  readonly #stopping = new AbortController()
+  readonly #backoff: Backoff
+  #isReplayed = false
+  /** Under which this node decides; undefined = it does not. Without a leadership there is one term for ever. */
+  #term: number | undefined
+  #sinceMs = 0
+  #loggedMissingKey: string | undefined
+  #lastError: string | undefined
+  #running: Promise<void> | undefined
+  #again = false
+  #unsubscribe: (() => void) | undefined
+
+  constructor(options: CoordinatorshipOptions) {
+    this.#o = options
+    this.#backoff = new Backoff({ initialMs: 200, maxMs: 10_000, random: options.random })
+  }
+
+  get isReplayed(): boolean {
+    return this.#isReplayed
+  }
+
+  /** Does this node decide, as far as it knows at this moment? */
+  get isHeld(): boolean {
+    return this.#term !== undefined && this.#term === this.#offered
+  }
+
+  /** True until the state is replayed and, if this node leads it, taken over. */
+  get isLoading(): boolean {
+    return !this.#isReplayed || (this.#offered !== undefined && !this.isHeld)
+  }
+
+  /** Why link requests fail on this node, whichever node coordinates. */
+  get fault(): string | undefined {
+    if (this.isLoading) return this.#lastError && `the link state cannot be loaded: ${this.#lastError}`
+    const { vacancy, readError } = this.#o.stateLog.leadership ?? {}
+    if (vacancy !== undefined) return `there is no link coordinator: ${vacancy}`
+    return readError && `the link state cannot be read from the coordinator: ${readError}`
+  }
+
+  /** Where it is not held. */
+  get whyNotHeld(): string {
+    return this.#isReplayed ? 'this node has not taken over the state topic yet' : 'the link state is being replayed'
+  }
+
+  /** Resolves after the first attempt; what it did not reach is tried again in the background. */
+  async start(): Promise<void> {
+    this.#unsubscribe = this.#o.stateLog.leadership?.onChanged(() => this.#changed())
+    if (!(await this.#attempt())) this.#tryInBackground()
+  }
+
+  /** Resolves when requests of a coordinator that was deposed cannot be on their way any more. Rejects when stopped. */
+  async undisturbed(): Promise<void> {
+    const { stateLog, clock } = this.#o
+    const lateMs = stateLog.leadership?.lateRequestsMs ?? 0
+    const waitMs = this.#sinceMs + lateMs - clock.monotonicMs()
+    if (waitMs <= 0) return
+    await sleep(clock, waitMs, this.#stopping.signal)
+    this.#stopping.signal.throwIfAborted()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    this.#unsubscribe?.()
+    this.#term = undefined
+    await this.#running
+  }
+
+  /** The term that this node is offered; 0 where nobody else could have it. */
+  get #offered(): number | undefined {
+    const { leadership } = this.#o.stateLog
+    return leadership ? leadership.term : 0
+  }
+
+  #changed(): void {
+    if (this.#term !== undefined && !this.isHeld) {
+      this.#term = undefined
+      this.#o.logger.warn('this node is no longer the link coordinator')
+      this.#o.ended()
+    }
+    this.#tryInBackground()
+  }
+
+  #tryInBackground(): void {
+    this.#again = true
+    this.#running ??= this.#tryUntilSettled().finally(() => {
+      this.#running = undefined
+    })
+  }
+
+  async #tryUntilSettled(): Promise<void> {
+    const { signal } = this.#stopping
+    while (this.#again && !signal.aborted) {
+      this.#again = false
+      if (await this.#attempt()) continue
+      this.#again = true
+      await sleep(this.#o.clock, this.#backoff.nextMs(), signal)
+    }
+  }
+
+  /** Offers the role to a node that may have the missing key. Without such a node, this one coordinates regardless. */
+  async #handedOver(): Promise<boolean> {
+    const { stateLog, missingKey, logger } = this.#o
+    const reason = missingKey()
+    if (reason !== undefined && reason !== this.#loggedMissingKey) logger.error('a secret key is missing', { reason })
+    this.#loggedMissingKey = reason
+    if (reason === undefined) return false
+    try {
+      if (!(await stateLog.leadership?.handOver?.())) return false
+      logger.warn('requested a handover of the link coordinator role', { reason })
+      return true
+    } catch (error) {
+      logger.warn('the link coordinator role could not be handed over', { error: messageOf(error) })
+      return false
+    }
+  }
+
+  /** A no-op of its own comes first: what is decided later is decided on top of everything that others wrote. */
+  async #attempt(): Promise<boolean> {
+    const { stateLog, journal, onRecords, replayed, began, clock, logger } = this.#o
+    try {
+      if (!this.#isReplayed) {
+        await stateLog.open(onRecords)
+        this.#isReplayed = true
+        this.#lastError = undefined
+        if (!this.#stopping.signal.aborted) replayed()
+      }
+      const term = this.#offered
+      if (term === undefined) return true
+      if (await this.#handedOver()) return false
+      if (term === this.#term) return true
+      await journal.appendNoOp()
+      if (this.#offered !== term) return false
+      this.#term = term
+      this.#sinceMs = clock.monotonicMs()
+      this.#lastError = undefined
+    } catch (error) {
+      this.#lastError = messageOf(error)
+      if (!this.#stopping.signal.aborted)
+        logger.warn('the state topic cannot be taken over yet', { error: messageOf(error) })
+      return false
+    }
+    this.#backoff.reset()
+    if (!this.#stopping.signal.aborted) began()
+    return true
+  }
+}

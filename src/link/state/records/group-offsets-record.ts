@@ -1,0 +1,88 @@
+/** What a link wrote last for one group of this cluster, durable before the write: only this may be overwritten. */
+import type { Uuid } from '../../../core/uuid.ts'
+import { array, bool, int32, int64, string, struct } from '../../../protocol/schema/field.ts'
+import { message } from '../../../protocol/schema/message.ts'
+
+/** The source's commit behind a written offset. With it the link can maintain the offset while the source is down. */
+export interface StoredCommit {
+  readonly offset: number
+  /** Null if it was too long to store. */
+  readonly metadata: string | null
+  /** When it was read from the source. */
+  readonly timeMs: number
+  readonly isShare: boolean
+}
+
+export interface WrittenOffset {
+  /** The mirror topic. */
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  /** What was written before it: after a crash in between either may be what the group has. -1 = nothing. */
+  readonly previousOffset: number
+  /** Absent if the offset was adopted, or the source no longer has one. */
+  readonly source?: StoredCommit | undefined
+}
+
+export interface GroupOffsetsRecord {
+  readonly linkId: Uuid
+  /** The group's id here. */
+  readonly group: string
+  readonly written: readonly WrittenOffset[]
+}
+
+/** Newest version that is written and understood. */
+export const groupOffsetsVersion = 0
+
+const table = message({
+  name: 'LockstepGroupOffsetsValue',
+  versions: '0',
+  flexibleFrom: 0,
+  fields: {
+    topics: array(
+      struct({
+        topic: string(),
+        partitions: array(
+          struct({
+            partition: int32(),
+            offset: int64(),
+            previousOffset: int64(),
+            // One element or none.
+            source: array(
+              struct({ offset: int64(), metadata: string({ nullable: '0+' }), timeMs: int64(), isShare: bool() }),
+              { tag: 0 },
+            ),
+          }),
+        ),
+      }),
+    ),
+  },
+})
+
+export function encodeGroupOffsets({ written }: GroupOffsetsRecord): Buffer {
+  const topics = [...Map.groupBy(written, ({ topic }) => topic)].map(([topic, partitions]) => ({
+    topic,
+    partitions: partitions.map(({ partition, offset, previousOffset, source }) => ({
+      partition,
+      offset: BigInt(offset),
+      previousOffset: BigInt(previousOffset),
+      source: source ? [{ ...source, offset: BigInt(source.offset), timeMs: BigInt(source.timeMs) }] : [],
+    })),
+  }))
+  return table.encode({ topics }, groupOffsetsVersion)
+}
+
+/** Throws DecodeError. */
+export function decodeGroupOffsets(body: Buffer, key: { linkId: Uuid; group: string }): GroupOffsetsRecord {
+  const { topics } = table.decode(body, groupOffsetsVersion)
+  const written = topics.flatMap(({ topic, partitions }) =>
+    partitions.map(({ partition, offset, previousOffset, source: [source] }) => ({
+      topic,
+      partition,
+      offset: Number(offset),
+      previousOffset: Number(previousOffset),
+      ...(source && { source: { ...source, offset: Number(source.offset), timeMs: Number(source.timeMs) } }),
+    })),
+  )
+  return { ...key, written }
+}

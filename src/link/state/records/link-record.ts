@@ -1,0 +1,79 @@
+/** The record of one cluster link in `__lockstep_state`; written by create-link, delete-link and the probe that pins the cluster id. */
+
+import type { Uuid } from '../../../core/uuid.ts'
+import { array, int64, string, struct } from '../../../protocol/schema/field.ts'
+import { message } from '../../../protocol/schema/message.ts'
+import type { CutoverRecord } from '../../api/cutover-api.ts'
+import { isInbound } from '../../config/tunnel-configs.ts'
+import { cutoverFields, decodedCutover } from './cutover-record.ts'
+
+export interface LinkRecord {
+  readonly linkId: Uuid
+  readonly name: string
+  readonly mode: 'DESTINATION' | 'BIDIRECTIONAL' | 'SOURCE'
+  /** Pinned id of the remote cluster; undefined until it was read for the first time. */
+  readonly remoteClusterId: string | undefined
+  readonly createdTimeMs: number
+  /** Set once deletion with force was accepted: from then on only failover and deletion happen. */
+  readonly deletingSinceMs: number | undefined
+  /** What was set, as text. */
+  readonly configs: ReadonlyMap<string, string>
+  readonly cutover?: CutoverRecord
+}
+
+/** Newest version that is written and understood. */
+export const linkRecordVersion = 0
+
+/**
+ * A release without tunnels skips a link of an unknown mode and logs an error. Without this suffix, it would fail
+ * on the missing bootstrap servers and stop reconciling all other links too.
+ */
+const INBOUND_SUFFIX = '/INBOUND'
+
+const table = message({
+  name: 'LockstepLinkValue',
+  versions: '0',
+  flexibleFrom: 0,
+  fields: {
+    name: string(),
+    mode: string(),
+    remoteClusterId: string({ nullable: '0+' }),
+    createdTimeMs: int64(),
+    deletingSinceMs: int64(),
+    configs: array(struct({ key: string(), value: string() })),
+    cutovers: array(cutoverFields, { tag: 0 }),
+  },
+})
+
+export function encodeLinkRecord(record: LinkRecord): Buffer {
+  return table.encode(
+    {
+      name: record.name,
+      mode: isInbound(record.configs) ? `${record.mode}${INBOUND_SUFFIX}` : record.mode,
+      remoteClusterId: record.remoteClusterId ?? null,
+      createdTimeMs: BigInt(record.createdTimeMs),
+      deletingSinceMs: BigInt(record.deletingSinceMs ?? -1),
+      configs: [...record.configs].map(([key, value]) => ({ key, value })),
+      cutovers: record.cutover ? [record.cutover] : [],
+    },
+    linkRecordVersion,
+  )
+}
+
+/** Throws DecodeError, or RangeError for a mode of a newer version. */
+export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
+  const value = table.decode(body, linkRecordVersion)
+  const mode = value.mode.replace(INBOUND_SUFFIX, '')
+  if (mode !== 'DESTINATION' && mode !== 'BIDIRECTIONAL' && mode !== 'SOURCE')
+    throw new RangeError(`unknown mode ${value.mode}`)
+  return {
+    linkId,
+    name: value.name,
+    mode,
+    remoteClusterId: value.remoteClusterId ?? undefined,
+    createdTimeMs: Number(value.createdTimeMs),
+    deletingSinceMs: value.deletingSinceMs < 0n ? undefined : Number(value.deletingSinceMs),
+    configs: new Map(value.configs.map(({ key, value: text }) => [key, text])),
+    ...(value.cutovers[0] && { cutover: decodedCutover(value.cutovers[0]) }),
+  }
+}

@@ -1,0 +1,207 @@
+/** AclSync: ACLs of the source are created here, and deleted when they go there, if this link created them. Run by the link's tasks. */
+
+import { isCidr } from '../../../core/cidr.ts'
+import type { TaskError } from '../../api/engine-words.ts'
+import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
+import { aclText } from '../../ports/acl-names.ts'
+import type { AclBinding, SourceCluster } from '../../ports/index.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
+import { ownedAclKey } from '../../state/records/state-key.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import type { AclRefusals } from './acl-refusals.ts'
+import { withoutFenceAcls } from './fence-acls.ts'
+import { formatAcl, isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
+import { withoutWriteBlocks } from './write-block-acls.ts'
+
+export interface AclSyncParts extends Pick<EngineParts, 'destination' | 'desired' | 'linkChanges' | 'logger'> {
+  readonly linkId: MirrorRecord['linkId']
+  readonly source: SourceCluster
+  readonly filters: readonly AclFilter[]
+  /** Is a topic of that name a mirror there? Then it may have ACLs that only keep clients out while it is. */
+  readonly isMirrorAtSource: (topic: string) => boolean
+  /** Kept from round to round. */
+  readonly refusals: AclRefusals
+  readonly signal: AbortSignal
+}
+
+/** ACLs created or deleted in one step. */
+const atOnce = 1000
+
+export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[]> {
+  const { source, destination, filters, signal } = parts
+  if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
+  const there = await source.describeAcls(signal)
+  if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
+  const here = destination.acls()
+  if (here.kind === 'security-disabled') return [disabled('this cluster has no authorizer (authorizer.class.name)')]
+  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls), parts.isMirrorAtSource)
+  const present = new Set(here.acls.map(aclText))
+  return await reconcile(parts, { atSource, present, isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host) })
+}
+
+interface Comparison {
+  readonly atSource: readonly AclBinding[]
+  /** The entries of this cluster at the start of the round, as `aclText`. */
+  readonly present: ReadonlySet<string>
+  /** True if this cluster would not enforce the entry. */
+  readonly isIgnored: (acl: AclBinding) => boolean
+}
+
+/** A DENY is created before the ALLOW entries that it limits and deleted after them, so no step widens access. */
+async function reconcile(parts: AclSyncParts, { atSource, present, isIgnored }: Comparison): Promise<TaskError[]> {
+  const selected = atSource.filter(acl => isAclSelected(parts.filters, acl))
+  const ignored = selected.filter(isIgnored)
+  const supported = selected.filter(acl => !isIgnored(acl))
+  const refusedDenies = await createMissing(parts, supported.filter(isDeny), present)
+
+  const unenforced = [...ignored.filter(isDeny), ...refusedDenies]
+  const withheld = new Set(selected.filter(acl => unenforced.some(deny => limits(deny, acl))))
+  const placeholders = [...ignored, ...withheld].map(placeholderOf)
+  const allows = supported.filter(acl => !isDeny(acl) && !withheld.has(acl))
+  const refusedOthers = await createMissing(parts, [...placeholders, ...allows], present)
+
+  const surplus = gone(parts, [...atSource.filter(acl => !withheld.has(acl)), ...placeholders])
+  const remaining = await applyDue(
+    parts,
+    surplus.filter(acl => !isDeny(acl)),
+    release,
+  )
+  await applyDue(
+    parts,
+    surplus.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
+    release,
+  )
+
+  const missing = [...refusedDenies, ...refusedOthers]
+  parts.refusals.keep([...missing, ...surplus])
+  return [
+    ...ignored.map(ignoredError),
+    ...missing.flatMap(acl => refused(parts, acl, refusalCode)),
+    ...[...withheld].map(withheldError),
+    ...surplus.flatMap(acl => refused(parts, acl, 'INTERNAL_ERROR')),
+  ]
+}
+
+/** Returns the entries that are still missing. */
+async function createMissing(
+  parts: AclSyncParts,
+  acls: readonly AclBinding[],
+  present: ReadonlySet<string>,
+): Promise<AclBinding[]> {
+  const wanted = [...new Map(acls.map(acl => [aclText(acl), acl])).values()]
+  for (const portion of portions(shared(parts, wanted, present))) await own(parts, portion)
+  return await applyDue(
+    parts,
+    wanted.filter(acl => !present.has(aclText(acl))),
+    create,
+  )
+}
+
+/** Changes the entries that are due for an attempt. Returns those that were refused, now or earlier. */
+async function applyDue(
+  parts: AclSyncParts,
+  acls: readonly AclBinding[],
+  change: typeof create,
+): Promise<AclBinding[]> {
+  const { refusals } = parts
+  for (const portion of portions(acls.filter(acl => refusals.isDue(acl)))) await change(parts, portion)
+  return acls.filter(acl => refusals.messageOf(acl) !== undefined)
+}
+
+const ignoredError = (acl: AclBinding): TaskError => ({
+  code: refusalCode,
+  message:
+    `This cluster cannot enforce ${formatAcl(acl)}. CIDR hosts need metadata.version 4.4-IV1: ` +
+    'upgrade this cluster, or use single addresses at the source.',
+})
+
+const withheldError = (acl: AclBinding): TaskError => ({
+  code: refusalCode,
+  message: `${formatAcl(acl)} is withheld until this cluster enforces every DENY that limits it at the source.`,
+})
+
+/** An ACL that this cluster does not take. */
+const refusalCode = 'INVALID_REQUEST_ERROR'
+
+export const isRefusal = ({ code }: TaskError): boolean => code === refusalCode
+
+/** One that was refused is listed until it succeeds or nobody wants it any more, also while it waits for its next attempt. */
+function refused({ refusals }: AclSyncParts, acl: AclBinding, code: string): TaskError[] {
+  const message = refusals.messageOf(acl)
+  return message === undefined ? [] : [{ code, message }]
+}
+
+const disabled = (message: string): TaskError => ({ code: 'SECURITY_DISABLED_ERROR', message })
+
+/** What another link created and this one wants as well: it stays until both have dropped it. */
+function shared(
+  { desired, linkId }: AclSyncParts,
+  wanted: readonly AclBinding[],
+  present: ReadonlySet<string>,
+): AclBinding[] {
+  const own = new Set(desired.ownedAcls(linkId).map(aclText))
+  const isShared = (acl: AclBinding) => !own.has(aclText(acl)) && desired.isAclOwnedByAnother(linkId, acl)
+  return wanted.filter(acl => present.has(aclText(acl)) && isShared(acl))
+}
+
+/**
+ * The entries to delete: those that this link created and its filters still select, and the ALLOW of a write fence on
+ * a topic that synced ACLs now protect.
+ */
+function gone({ desired, destination, linkId, filters }: AclSyncParts, keep: readonly AclBinding[]): AclBinding[] {
+  const kept = new Set(keep.map(aclText))
+  const anyHost = filters.map(filter => ({ ...filter, host: undefined }))
+  const owned = desired.ownedAcls(linkId).filter(acl => isAclSelected(isPlaceholder(acl) ? anyHost : filters, acl))
+  const ofFences = (destination.fence.obsoleteAllows?.() ?? []).filter(
+    allow => !desired.isAclOwnedByAnother(linkId, allow) && owned.some(acl => sharesResource(acl, allow)),
+  )
+  return [...owned, ...ofFences].filter(acl => !kept.has(aclText(acl)))
+}
+
+const own = ({ linkChanges, linkId }: AclSyncParts, acls: readonly AclBinding[]): Promise<void> =>
+  linkChanges.append(
+    linkId,
+    acls.map(acl => ownedAclStateRecord({ linkId, acl })),
+  )
+
+const disown = ({ linkChanges, linkId }: AclSyncParts, acls: readonly AclBinding[]): Promise<void> =>
+  linkChanges.append(
+    linkId,
+    acls.map(acl => tombstone(ownedAclKey(linkId, aclText(acl)))),
+  )
+
+/** Owned first: an ACL that a crash leaves behind is known to be ours. One that is refused is nobody's. */
+async function create(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
+  const { destination, logger, refusals } = parts
+  await own(parts, acls)
+  const refused = await destination.createAcls(acls)
+  refusals.tried(acls, refused)
+  await disown(
+    parts,
+    refused.map(({ acl }) => acl),
+  )
+  const created = acls.length - refused.length
+  if (created > 0) logger.info('creating ACLs from the source', { created })
+}
+
+/** Deleted with the last link that owns it; forgotten after, so that a crash only repeats the deletion. */
+async function release(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
+  const { destination, desired, logger, refusals, linkId } = parts
+  const unshared = acls.filter(acl => !desired.isAclOwnedByAnother(linkId, acl))
+  const refused = await destination.deleteAcls(unshared)
+  refusals.tried(acls, refused)
+  const kept = new Set(refused.map(({ acl }) => aclText(acl)))
+  await disown(
+    parts,
+    acls.filter(acl => !kept.has(aclText(acl))),
+  )
+  const deleted = unshared.length - refused.length
+  if (deleted > 0) logger.info('deleting ACLs that were removed at the source', { deleted })
+}
+
+function portions(acls: readonly AclBinding[]): AclBinding[][] {
+  const parts: AclBinding[][] = []
+  for (let from = 0; from < acls.length; from += atOnce) parts.push(acls.slice(from, from + atOnce))
+  return parts
+}

@@ -1,0 +1,53 @@
+/**
+ * The ACLs with which a cutover blocks writes at its source. An ACL cannot carry a label, so each has a marker: a second
+ * ACL that matches no client. Every link that reads this source, from any cluster, recognizes the block by its markers.
+ */
+
+import { aclText } from '../../ports/acl-names.ts'
+import type { AclBinding } from '../../ports/index.ts'
+
+const TOPIC = 2
+const TRANSACTIONAL_ID = 5
+const LITERAL = 3
+const ALL = 2
+const WRITE = 4
+const DENY = 2
+const ALLOW = 3
+const MARKER_PRINCIPAL = 'User:lockstep-cutover'
+const MARKER_PREFIX = 'lockstep-cutover:'
+
+export const denyWrites = (topic: string): AclBinding => ({
+  resourceType: TOPIC,
+  resourceName: topic,
+  patternType: LITERAL,
+  principal: 'User:*',
+  host: '*',
+  operation: WRITE,
+  permissionType: DENY,
+})
+
+/** The first ACL on a topic ends allow.everyone.if.no.acl.found. This entry keeps it readable, also for the link. */
+export const allowEveryone = (topic: string): AclBinding => ({
+  ...denyWrites(topic),
+  operation: ALL,
+  permissionType: ALLOW,
+})
+
+/** A marker is on a resource of its own, because it must not be the topic's first ACL either. */
+export const markerOf = (acl: AclBinding): AclBinding => ({
+  ...acl,
+  resourceType: TRANSACTIONAL_ID,
+  resourceName: MARKER_PREFIX + acl.resourceName,
+  principal: MARKER_PRINCIPAL,
+  permissionType: DENY,
+})
+
+export function withoutWriteBlocks(acls: readonly AclBinding[]): readonly AclBinding[] {
+  const blocks = new Set<string>()
+  for (const acl of acls) {
+    if (acl.principal !== MARKER_PRINCIPAL || !acl.resourceName.startsWith(MARKER_PREFIX)) continue
+    const topic = acl.resourceName.slice(MARKER_PREFIX.length)
+    blocks.add(aclText(acl)).add(aclText(acl.operation === WRITE ? denyWrites(topic) : allowEveryone(topic)))
+  }
+  return blocks.size === 0 ? acls : acls.filter(acl => !blocks.has(aclText(acl)))
+}

@@ -1,0 +1,75 @@
+/** The link coordinator's memory of the offset sync: one row per group and partition. */
+
+import type { GroupSyncState } from '../../api/group-offset-view.ts'
+import type { TopicType } from '../../config/name-filters.ts'
+import { KeyedQueues } from '../../state/keyed-queues.ts'
+import type { GroupKind } from './group-kinds.ts'
+import { placeText, type SourceCommit } from './plan-group.ts'
+
+export interface GroupOffsetStatus {
+  /** The group's id here. */
+  readonly group: string
+  readonly sourceGroup: string
+  /** REMOTE_MIRROR: the topic is this cluster's own, and the group reads the peer's mirror of it. */
+  readonly topicType: TopicType
+  /** The topic here. */
+  readonly topic: string
+  readonly partition: number
+  /** The newest commit that was read from the source. */
+  readonly commit: SourceCommit
+  /** Why `commit` may be out of date. The next successful read clears it. */
+  readonly readProblem: string | undefined
+  /** When the source was last seen to have the commit that this cluster holds. Undefined if it holds none. */
+  readonly confirmedTimeMs: number | undefined
+  /** What this link wrote last, and when. Undefined if it wrote nothing since this node became the coordinator. */
+  readonly syncedOffset: number | undefined
+  readonly syncedTimeMs: number | undefined
+  /** The source's offset is outside the mirror's log. */
+  readonly clamped: boolean
+  /** How this cluster compares with `commit`. The view also considers whether `commit` is current. */
+  readonly state: GroupSyncState
+  readonly reason: string | undefined
+}
+
+export class GroupSyncStates {
+  /** Serializes the read, the state record and the commit of each group. */
+  readonly turns = new KeyedQueues()
+  /** Kinds of groups that one of the two clusters does not have, and why. */
+  readonly missing = new Map<GroupKind, string>()
+  /** Offsets that were written, and offsets that were skipped, by state. Each counts once per round. */
+  readonly counts = { synced: 0, skipped: new Map<string, number>() }
+  readonly #groups = new Map<string, Map<string, GroupOffsetStatus>>()
+  #sequence = 0
+
+  /** Numbers a read of the source. Rounds can overlap, and the result of an earlier read must never win. */
+  nextSequence(): number {
+    return ++this.#sequence
+  }
+
+  all(): GroupOffsetStatus[] {
+    return [...this.#groups.values()].flatMap(rows => [...rows.values()])
+  }
+
+  of(group: string, place: string): GroupOffsetStatus | undefined {
+    return this.#groups.get(group)?.get(place)
+  }
+
+  rowsOf(group: string): (readonly [string, GroupOffsetStatus])[] {
+    return [...(this.#groups.get(group) ?? [])]
+  }
+
+  set(row: GroupOffsetStatus): void {
+    const rows = this.#groups.get(row.group) ?? new Map<string, GroupOffsetStatus>()
+    this.#groups.set(row.group, rows.set(placeText(row), row))
+  }
+
+  delete(row: GroupOffsetStatus): void {
+    const rows = this.#groups.get(row.group)
+    rows?.delete(placeText(row))
+    if (rows?.size === 0) this.#groups.delete(row.group)
+  }
+
+  keepOnly(isKept: (row: GroupOffsetStatus) => boolean): void {
+    for (const row of this.all()) if (!isKept(row)) this.delete(row)
+  }
+}

@@ -1,0 +1,28 @@
+/** The state writes of an offset sync do not grow with the number of groups. */
+import { deepEqual, equal } from 'node:assert/strict'
+import { test } from 'node:test'
+import { commitAtSource, here, mirroring, round } from '../../fakes/groups-world.ts'
+import { inWaves } from './group-waves.ts'
+
+test('a round writes the state of 400 groups in one append, and nothing while they are idle', async () => {
+  const world = await mirroring()
+  const groups = Array.from({ length: 400 }, (_, index) => `group-${index}`)
+  const effectsOfRound = async (): Promise<string[]> => {
+    const before = world.process.effects.length
+    await round(world)
+    return world.process.effects.slice(before)
+  }
+  await round(world)
+  for (const group of groups) commitAtSource(world, group, { 'orders/0': 7 })
+  equal((await effectsOfRound()).filter(name => name.includes('state')).length, 1)
+  for (const group of groups) deepEqual(here(world, group), { 'orders/0': 7 })
+  deepEqual(await effectsOfRound(), [])
+  await world.engine.stop()
+})
+
+test('every group is in exactly one wave', async () => {
+  const groups = Array.from({ length: 2001 }, (_, index) => index)
+  const seen: number[] = []
+  await inWaves(groups, async group => void seen.push(group))
+  deepEqual(seen, groups)
+})

@@ -1,0 +1,135 @@
+/** What groups have at the other cluster in the topics that a round of the group offset sync is about, held within what is here. Read by group-offsets-sync. */
+
+import type { Clock } from '../../../core/clock.ts'
+import type { TaskError } from '../../api/engine-words.ts'
+import { isSelectedFor, type NameFilter, type TopicType } from '../../config/name-filters.ts'
+import type { Destination, GroupOffset, MirrorLogState, SourceCluster } from '../../ports/index.ts'
+import { taskErrorOf } from '../sync-task.ts'
+import { type GroupKind, shareGroupKind } from './group-kinds.ts'
+import { clampedOffset, type SourceCommit, type WantedOffset } from './plan-group.ts'
+import type { SyncedTopic, SyncedTopics } from './synced-topics.ts'
+import type { GroupToSync } from './write-group.ts'
+
+export interface GroupsToSyncParts {
+  readonly destination: Destination
+  readonly source: SourceCluster
+  readonly kind: GroupKind
+  readonly filters: readonly NameFilter[]
+  /** What the other half of the link takes for its own mirrors, which are topics of this cluster; undefined = it does not tell. */
+  readonly peerFilters: readonly NameFilter[] | undefined
+  /** Before the names of groups here. */
+  readonly groupPrefix: string
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
+
+interface FoundGroups {
+  readonly groups: readonly GroupToSync[]
+  readonly errors: TaskError[]
+  /** The source has no groups of this kind, or cannot tell. */
+  readonly isMissing: boolean
+  /** Why nothing is known of a group in a topic. Without a problem, an offset that is absent does not exist. */
+  problemOf(row: { readonly sourceGroup: string; readonly topic: string }): string | undefined
+}
+
+/** Rejects with SourceError where groups cannot be listed. */
+export async function groupsToSync(
+  parts: GroupsToSyncParts,
+  of: SyncedTopics,
+  { sequence, knownGroups }: { readonly sequence: number; readonly knownGroups: readonly string[] },
+): Promise<FoundGroups> {
+  const { source, kind, filters, clock, signal } = parts
+  const read = { sequence, timeMs: clock.nowMs(), isShare: kind === shareGroupKind }
+  const all = await source.listGroups(signal)
+  const chosen = all.filter(group => kind.keeps(group) && isSelectedFor(filters, group.groupId, of.topicType))
+  const listed = new Set(chosen.map(({ groupId }) => groupId))
+  // ListGroups silently omits the groups of an offline coordinator. Only OffsetFetch proves that offsets are gone.
+  const found = await kind.atSource(source, [...new Set([...listed, ...(kind.expires ? knownGroups : [])])], signal)
+  if (!found) return { groups: [], errors: [], isMissing: true, problemOf: () => undefined }
+
+  const used = Map.groupBy([...found.offsets.values()].flat(), ({ topic }) => topic)
+  const confirmed = used.size + knownGroups.length > 0 ? await of.confirmed() : { names: new Set(), errors: [] }
+  const topics = of.topics.filter(({ topic }) => confirmed.names.has(topic))
+  const { logs, failed } = await logsOf(parts.destination, { ...of, topics }, topic => used.get(topic.remoteTopic))
+  const byRemoteName = new Map(topics.map(topic => [topic.remoteTopic, topic]))
+  const groups = [...found.offsets].map(([sourceGroup, committed]) =>
+    toSync(parts, { sourceGroup, committed, byRemoteName, logs, read, topicType: of.topicType }),
+  )
+  return {
+    groups: groups.filter(({ wanted, waiting }) => wanted.length + waiting.length > 0),
+    errors: [
+      ...[...found.failures].filter(([group]) => listed.has(group)).map(([, failure]) => taskErrorOf(failure)),
+      ...confirmed.errors,
+      ...failed.values(),
+    ],
+    isMissing: false,
+    problemOf: ({ sourceGroup, topic }) =>
+      confirmed.names.has(topic)
+        ? (found.failures.get(sourceGroup) ?? failed.get(topic))?.message
+        : 'the source topic was deleted or recreated, or cannot be described',
+  }
+}
+
+/** Log states by topic here and partition. */
+export type LogStates = ReadonlyMap<string, ReadonlyMap<number, MirrorLogState>>
+
+/** Reads the logs that `usedOf` names. A topic with an unreachable log is skipped, so that it holds up no other. */
+export async function logsOf(
+  destination: Destination,
+  { topics, topicType }: SyncedTopics,
+  usedOf: (topic: SyncedTopic) => readonly { readonly partition: number }[] | undefined,
+): Promise<{ logs: LogStates; failed: ReadonlyMap<string, TaskError> }> {
+  const logs = new Map<string, Map<number, MirrorLogState>>()
+  const failed = new Map<string, TaskError>()
+  // Lockstep nodes lead a mirror, but any broker can lead an ordinary topic.
+  const open = (topicId: SyncedTopic['topicId'], partition: number) =>
+    topicType === 'LOCAL_MIRROR'
+      ? destination.openMirrorLog(topicId, partition)
+      : destination.openEndingLog(topicId, partition)
+  await Promise.all(
+    topics.map(async topic => {
+      const partitions = new Set(usedOf(topic)?.map(({ partition }) => partition))
+      const present = [...partitions].filter(partition => partition < topic.partitions)
+      try {
+        const states = await Promise.all(
+          present.map(async partition => {
+            return [partition, (await open(topic.topicId, partition)).state()] as const
+          }),
+        )
+        logs.set(topic.topic, new Map(states))
+      } catch (error) {
+        failed.set(topic.topic, taskErrorOf(error, `topic ${topic.topic}`))
+      }
+    }),
+  )
+  return { logs, failed }
+}
+
+function toSync(
+  { groupPrefix, peerFilters }: GroupsToSyncParts,
+  of: {
+    readonly sourceGroup: string
+    readonly committed: readonly GroupOffset[]
+    readonly byRemoteName: ReadonlyMap<string, SyncedTopic>
+    readonly logs: LogStates
+    readonly read: Omit<SourceCommit, 'offset' | 'metadata'>
+    readonly topicType: TopicType
+  },
+): GroupToSync {
+  const wanted: WantedOffset[] = []
+  const waiting: WantedOffset[] = []
+  const { sourceGroup, topicType } = of
+  // The other half of the link writes this group in its mirrors: only what it cannot have written is the group's own.
+  const isPeers =
+    topicType === 'REMOTE_MIRROR' && (!peerFilters || isSelectedFor(peerFilters, sourceGroup, 'LOCAL_MIRROR'))
+  for (const { topic: remoteTopic, partition, offset, metadata, leaderEpoch = -1 } of of.committed) {
+    const found = of.byRemoteName.get(remoteTopic)
+    if (!found) continue
+    const log = of.logs.get(found.topic)?.get(partition)
+    const here = { topic: found.topic, partition, offset, metadata }
+    const commit = { ...of.read, offset, metadata }
+    if (log) wanted.push({ ...clampedOffset(here, log), commit, mayBePeers: isPeers && leaderEpoch < 0 })
+    else if (partition >= found.partitions) waiting.push({ ...here, commit })
+  }
+  return { sourceGroup, group: `${groupPrefix}${sourceGroup}`, wanted, waiting }
+}

@@ -1,0 +1,130 @@
+/** Group offsets of a topic that becomes a mirror: none may lie beyond what is cut off, and from then on the link may overwrite them. Called by continue-restore and by reverses. */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { isBeingRepaired } from '../../mirror/partition/foreign-records.ts'
+import type { GroupOffset } from '../../ports/index.ts'
+import { patiently } from '../../state/patience.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import { consumerGroupKind, type GroupKind, shareGroupKind } from './group-kinds.ts'
+
+export interface SettledParts
+  extends Pick<EngineParts, 'destination' | 'desired' | 'incidents' | 'linkChanges' | 'logger' | 'clock'> {
+  runtime(linkId: Uuid): { readonly configs: LinkConfigs } | undefined
+}
+
+/** Groups that are named where it is told what could not be set. */
+const namedMax = 10
+
+/** For so long, all groups together, a coordinator that loads or cannot be reached is asked again. */
+const patienceMs = 10_000
+
+/**
+ * Reads and commits each group once for all these topics of one link. Returns, for each topic, a suffix for its state
+ * reason that names the groups whose offsets could not be reset, such as groups with members. It can be repeated.
+ */
+export async function settleGroups(context: SettledParts, records: readonly MirrorRecord[]): Promise<string[]> {
+  const { destination, incidents, logger, clock } = context
+  const patience = { clock, untilMs: clock.monotonicMs() + patienceMs }
+  const mirrors = new Map(records.map(record => [record.mirrorTopic, record]))
+  const unsettled = new Map(records.map(({ mirrorTopic }): [string, string[]] => [mirrorTopic, []]))
+  const unread: string[] = []
+  const isSynced = syncedGroups(records[0] && context.runtime(records[0].linkId)?.configs)
+  for (const kind of [consumerGroupKind, shareGroupKind])
+    await mapAll(await kind.allHere(destination), async group => {
+      const attempt: Attempt = { group, kind, isSynced: isSynced(group), topics: undefined }
+      const error = await patiently(patience, () => settleGroup(context, mirrors, attempt)).catch(messageOf)
+      if (error === undefined) return
+      const { topics } = attempt
+      logger.warn('group offsets may be beyond the end of a restored topic', { group, topics, error })
+      incidents.count('group_beyond_end')
+      for (const list of topics?.map(topic => unsettled.get(topic)) ?? [unread]) list?.push(`${group} (${error})`)
+    })
+  unread.sort()
+  return records.map(({ mirrorTopic }) => toldOf(unread.concat(unsettled.get(mirrorTopic)?.sort() ?? [])))
+}
+
+function syncedGroups(configs: LinkConfigs | undefined): (group: string) => boolean {
+  if (!configs?.must('consumer.offset.sync.enable')) return () => false
+  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  return group => isSelectedFor(filters, group, 'LOCAL_MIRROR')
+}
+
+function toldOf(unsettled: readonly string[]): string {
+  if (unsettled.length === 0) return ''
+  const more = unsettled.length > namedMax ? ` and ${unsettled.length - namedMax} more` : ''
+  return `; offsets of ${unsettled.length} group(s) may be beyond the log end: ${unsettled.slice(0, namedMax).join(', ')}${more}`
+}
+
+interface Attempt {
+  readonly group: string
+  readonly kind: GroupKind
+  readonly isSynced: boolean
+  /** The topics that a failure affects. Undefined until the group has been read. */
+  topics: readonly string[] | undefined
+}
+
+/** Resolves to a permanent problem, if there is one. Rejects with a transient one. */
+async function settleGroup(
+  { destination, desired, linkChanges }: SettledParts,
+  mirrors: ReadonlyMap<string, MirrorRecord>,
+  attempt: Attempt,
+): Promise<string | undefined> {
+  const { group, kind, isSynced } = attempt
+  const found = await kind.here(destination, group)
+  if (found.kind !== 'offsets') throw new Error(found.message)
+  const resets = [...Map.groupBy(found.offsets, ({ topic }) => topic)].flatMap(([topic, offsets]) => {
+    const record = mirrors.get(topic)
+    return record ? resetsOf(record, offsets) : []
+  })
+  const linkId = resets[0]?.linkId
+  if (linkId === undefined) return undefined
+  attempt.topics = topicsOf(resets)
+  if (isSynced) {
+    // The link takes over the group's offsets in these topics. That is durable before anything is committed.
+    const adopted = new Set(attempt.topics)
+    const others = desired.groupOffsets(linkId, group).filter(({ topic }) => !adopted.has(topic))
+    const ours = resets.map(({ to: { topic, partition, offset }, from }) => ({
+      topic,
+      partition,
+      offset,
+      previousOffset: from,
+    }))
+    await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: [...others, ...ours] })])
+  }
+  const beyond = resets.filter(isMoved)
+  // All offsets of a synced group are committed again, so that the remote cluster recognizes them as the link's.
+  const writes = (isSynced ? resets : beyond).map(({ to }) => to)
+  if (writes.length === 0) return undefined
+  const outcome = await kind.write(destination, group, writes)
+  if (outcome.kind === 'committed' || beyond.length === 0) return undefined
+  attempt.topics = topicsOf(beyond)
+  if (outcome.kind === 'failed') throw new Error(outcome.message)
+  return `the commit was refused: ${outcome.kind}`
+}
+
+interface Reset {
+  readonly linkId: Uuid
+  readonly from: number
+  readonly to: GroupOffset
+}
+
+const isMoved = ({ from, to }: Reset): boolean => from !== to.offset
+
+const topicsOf = (resets: readonly Reset[]): string[] => [...new Set(resets.map(({ to }) => to.topic))]
+
+function resetsOf(record: MirrorRecord, offsets: readonly GroupOffset[]): Reset[] {
+  const ends = new Map(record.restore?.cuts.map(({ partition, offset }) => [partition, offset]))
+  const resets = offsets.map(committed => {
+    const end = ends.get(committed.partition) ?? committed.offset
+    const to = committed.offset > end ? { ...committed, offset: end, metadata: '' } : committed
+    return { linkId: record.linkId, from: committed.offset, to }
+  })
+  // A repair does not change which cluster owns a group that has read no foreign record.
+  return isBeingRepaired(record) && !resets.some(isMoved) ? [] : resets
+}

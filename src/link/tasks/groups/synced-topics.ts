@@ -1,0 +1,141 @@
+/** Of which topics a link syncs offsets of groups: those that it mirrors, and those of this cluster that the other half of the link mirrors. Asked by the group offset sync. */
+
+import type { Uuid } from '../../../core/uuid.ts'
+import type { TaskError } from '../../api/engine-words.ts'
+import type { TopicType } from '../../config/name-filters.ts'
+import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
+import type { Destination, SourceCluster } from '../../ports/index.ts'
+import type { StatusContents } from '../../remote/status/status-contents.ts'
+import type { MirrorStatus } from '../../remote/status/status-records.ts'
+import type { DesiredState } from '../../state/desired-state.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { askTopics } from '../ask-topics.ts'
+
+/** One topic of this cluster with its counterpart. */
+export interface SyncedTopic {
+  /** Its name at the other cluster. */
+  readonly remoteTopic: string
+  /** Its name here. */
+  readonly topic: string
+  readonly topicId: Uuid
+  readonly partitions: number
+}
+
+/** What a round is about, and what is synced of it at the moment when something is written. */
+export interface SyncedTopics {
+  readonly topicType: TopicType
+  readonly topics: readonly SyncedTopic[]
+  /** Whether offsets of this partition here are still written. */
+  isSynced(topic: string, partition: number): boolean
+  /** Called after the offsets were read: the topics, by their names here, to which those offsets really refer. */
+  confirmed(): Promise<{ readonly names: ReadonlySet<string>; readonly errors: readonly TaskError[] }>
+}
+
+interface LocalMirrorsParts {
+  readonly desired: DesiredState
+  readonly linkId: Uuid
+  readonly source: SourceCluster
+  readonly signal: AbortSignal
+}
+
+/** Mirrors of the link: offsets come with the data. */
+export function localMirrors(
+  { desired, linkId, source, signal }: LocalMirrorsParts,
+  mirrors: readonly MirrorRecord[],
+): SyncedTopics {
+  const topicIds = new Set(mirrors.map(({ topicId }) => topicId))
+  return {
+    topicType: 'LOCAL_MIRROR',
+    topics: mirrors.map(({ sourceTopic, mirrorTopic, topicId, startOffsets }) => {
+      return { remoteTopic: sourceTopic, topic: mirrorTopic, topicId, partitions: startOffsets.length }
+    }),
+    isSynced: (topic, partition) => {
+      const record = desired.mirror(linkId, topic)
+      return (
+        record !== undefined && topicIds.has(record.topicId) && holdsSourceLog(record) && !hasFailed(record, partition)
+      )
+    },
+    // Commits name a topic without its id. Those in a recreated source topic refer to records that the mirror lacks.
+    confirmed: async () => {
+      const sourceTopics = mirrors.map(({ sourceTopic }) => sourceTopic)
+      const { found, errors } = await askTopics(sourceTopics, some => source.describeTopics(some, signal), signal)
+      const ids = new Map(found.map(({ name, topicId }) => [name, topicId]))
+      const same = mirrors.filter(({ sourceTopic, sourceTopicId }) => {
+        const id = ids.get(sourceTopic)
+        return id !== undefined && isSameTopicId(id, sourceTopicId)
+      })
+      return { names: new Set(same.map(({ mirrorTopic }) => mirrorTopic)), errors }
+    },
+  }
+}
+
+/** Whether the topic is a mirror that is neither stopping nor still being turned into one. */
+export const holdsSourceLog = (record: MirrorRecord | undefined): boolean =>
+  record !== undefined && record.stopping === undefined && meaningful.has(record.failedFrom ?? record.state)
+
+/** The source's log may have diverged from a failed partition, so its newer offsets mean nothing here. */
+export const hasFailed = ({ failures }: MirrorRecord, partition: number): boolean =>
+  failures.some(failure => failure.partition === partition)
+
+/** States in which what a mirror holds is what its source has, so that offsets in it mean the same there. */
+const meaningful: ReadonlySet<string> = new Set(['ACTIVE', 'PAUSED', 'PENDING_SYNCHRONIZE', 'PENDING_STOPPED'])
+
+/**
+ * Topics of this cluster that the peer mirrors: offsets that groups commit there come back. `again`: what the other cluster publishes
+ * by then; undefined = not known.
+ */
+export function remoteMirrors(
+  parts: { readonly desired: DesiredState; readonly destination: Destination },
+  link: LinkRecord,
+  of: { readonly contents: StatusContents; readonly again: () => Promise<StatusContents | undefined> },
+): SyncedTopics {
+  const { desired, destination } = parts
+  const found = mirroredThere(parts, link, of.contents)
+  const ids = new Map(found.map(({ topic, topicId }) => [topic, topicId]))
+  return {
+    topicType: 'REMOTE_MIRROR',
+    topics: found,
+    isSynced: topic => {
+      const topicId = ids.get(topic)
+      return topicId !== undefined && destination.topic(topic)?.topicId === topicId && isOrdinary(desired, topicId)
+    },
+    // A mirror that stopped meanwhile may have records of its own by now, and its groups offsets in these.
+    confirmed: async () => {
+      const contents = await of.again()
+      const there = contents ? mirroredThere(parts, link, contents) : []
+      const before = new Map(found.map(({ topic, mirrorEpoch }) => [topic, mirrorEpoch]))
+      const same = there.filter(now => before.get(now.topic) === now.mirrorEpoch)
+      return { names: new Set(same.map(({ topic }) => topic)), errors: [] }
+    },
+  }
+}
+
+const isOrdinary = (desired: DesiredState, topicId: Uuid) =>
+  [...desired.mirrorsOfTopic(topicId)].every(({ state }) => state === 'STOPPED')
+
+interface MirroredThere extends SyncedTopic {
+  /** Another one = its state has changed. */
+  readonly mirrorEpoch: string
+}
+
+function mirroredThere(
+  { desired, destination }: { readonly desired: DesiredState; readonly destination: Destination },
+  { linkId }: LinkRecord,
+  contents: StatusContents,
+): readonly MirroredThere[] {
+  const found = (mirror: MirrorStatus): readonly MirroredThere[] => {
+    const [source] = mirror.chain
+    if (mirror.linkId !== linkId || !meaningful.has(mirror.state)) return []
+    if (source?.clusterId !== destination.clusterId) return []
+    const topic = destination.topic(source.topic)
+    if (!topic || !isSameTopicId(topic.topicId, source.topicId) || !isOrdinary(desired, topic.topicId)) return []
+    const { name, topicId, partitions } = topic
+    const mirrorEpoch = `${mirror.topicId} ${mirror.stateEpoch}`
+    return [{ remoteTopic: mirror.mirrorTopic, topic: name, topicId, partitions, mirrorEpoch }]
+  }
+  return contents
+    .mirrorTopicsOf(linkId)
+    .flatMap(name => contents.mirrorsNamed(name))
+    .flatMap(found)
+}

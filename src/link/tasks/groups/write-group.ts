@@ -1,0 +1,170 @@
+/** Brings one group at this cluster to the source's commits, and records the outcome for each partition. */
+
+import { abortable } from '../../../core/abort.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { GroupSyncState } from '../../api/group-offset-view.ts'
+import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
+import type { GroupCommit } from '../../ports/index.ts'
+import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
+import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import type { GroupKind } from './group-kinds.ts'
+import type { GroupOffsetStatus, GroupSyncStates } from './group-sync-states.ts'
+import { isClamped, placeText, planGroup, recordOf, type WantedOffset } from './plan-group.ts'
+import type { SyncedTopics } from './synced-topics.ts'
+
+/** A group of the source with what it should have here. */
+export interface GroupToSync {
+  readonly sourceGroup: string
+  readonly group: string
+  readonly wanted: readonly WantedOffset[]
+  /** Committed for partitions that do not exist here yet. */
+  readonly waiting: readonly WantedOffset[]
+}
+
+export interface WriteGroupParts extends Pick<EngineParts, 'destination' | 'desired' | 'linkChanges' | 'clock'> {
+  readonly linkId: Uuid
+  readonly kind: GroupKind
+  /** The filters can change while a round runs. */
+  readonly filtersNow: () => readonly NameFilter[]
+  readonly states: GroupSyncStates
+  readonly signal: AbortSignal
+}
+
+interface Outcome {
+  readonly state: GroupSyncState
+  readonly reason?: string
+  /** A renewal repeats an unchanged commit so that it does not expire. */
+  readonly write?: 'change' | 'renewal'
+}
+
+type Report = (offset: WantedOffset, outcome: Outcome) => void
+
+/** States in which this cluster holds the source's commit, as far as it can. */
+const heldStates: ReadonlySet<GroupSyncState> = new Set(['SYNCED', 'CLAMPED', 'INCOMPLETE'])
+
+/**
+ * Runs in the group's turn. A stop waits for the turns before it, so nothing is written to a stopped topic. Rejects if
+ * the group cannot be read or written. A group that is in use or in conflict is not an error.
+ */
+export function writeGroup(parts: WriteGroupParts, group: GroupToSync, topics: SyncedTopics): Promise<void> {
+  const { states, filtersNow } = parts
+  const report = reporter(parts, group, topics)
+  const isCurrent = (offset: WantedOffset) =>
+    topics.isSynced(offset.topic, offset.partition) &&
+    offset.commit.sequence >= (states.of(group.group, placeText(offset))?.commit.sequence ?? 0)
+  return states.turns.run(group.group, async () => {
+    parts.signal.throwIfAborted()
+    if (!isSelectedFor(filtersNow(), group.sourceGroup, topics.topicType)) return
+    for (const offset of group.waiting.filter(isCurrent))
+      report(offset, { state: 'WAITING', reason: 'this cluster does not have this partition yet' })
+    const wanted = group.wanted.filter(isCurrent)
+    if (wanted.length > 0) await commitWanted(parts, { ...group, wanted }, report)
+  })
+}
+
+/** Whether an unchanged offset must be committed again so that it does not expire. */
+export function needsRenewal(
+  { kind, clock, destination }: Pick<WriteGroupParts, 'kind' | 'clock' | 'destination'>,
+  row: GroupOffsetStatus | undefined,
+): boolean {
+  return kind.expires && clock.nowMs() - (row?.syncedTimeMs ?? 0) > destination.groupOffsetRetentionMs / 3
+}
+
+async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSync, report: Report): Promise<void> {
+  const { destination, desired, linkChanges, linkId, states, kind, signal } = parts
+  const found = await abortable(kind.here(destination, group), signal)
+  if (found.kind !== 'offsets') {
+    for (const offset of wanted) report(offset, { state: 'FAILED', reason: found.message })
+    throw new Error(found.message)
+  }
+  const known = { here: found.offsets, written: desired.groupOffsets(linkId, group) }
+  const isCommitted = (own: WrittenOffset) => states.of(group, placeText(own))?.syncedOffset === own.offset
+  const plan = planGroup({ ...known, wanted, isCommitted })
+  const written = recordOf([...plan.writes, ...plan.owned], known)
+  if (written !== known.written) await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written })])
+
+  const renewals = plan.owned.filter(
+    offset => !found.hasMembers && needsRenewal(parts, states.of(group, placeText(offset))),
+  )
+  const writes = [...plan.writes, ...renewals]
+  const result: GroupCommit = writes.length === 0 ? { kind: 'committed' } : await kind.write(destination, group, writes)
+
+  for (const offset of [...plan.owned, ...plan.equal]) report(offset, held(offset))
+  for (const offset of plan.writes) report(offset, outcomeOf(offset, result))
+  for (const offset of plan.peers) report(offset, syncedByPeer)
+  for (const offset of plan.conflicts) report(offset, conflict(offset, offset.here))
+  if (result.kind === 'committed') for (const offset of renewals) report(offset, { ...held(offset), write: 'renewal' })
+  if (result.kind === 'failed') throw new Error(result.message)
+}
+
+function held(wanted: WantedOffset): Outcome {
+  if (!isClamped(wanted)) return { state: 'SYNCED' }
+  const { offset, commit } = wanted
+  const bound = offset < commit.offset ? 'ends' : 'starts'
+  return { state: 'CLAMPED', reason: `the group committed offset ${commit.offset}, but the log ${bound} at ${offset}` }
+}
+
+function outcomeOf(offset: WantedOffset, result: GroupCommit): Outcome {
+  switch (result.kind) {
+    case 'in-use':
+      return { state: 'IN_USE', reason: 'CONSUMER_GROUP_IN_USE_ERROR: the group has active members on this cluster' }
+    case 'other-type':
+      return { state: 'OTHER_TYPE', reason: result.message }
+    case 'failed':
+      return { state: 'FAILED', reason: result.message }
+    case 'committed':
+      return { ...(result.withoutMetadata?.includes(offset) ? withoutMetadata : held(offset)), write: 'change' }
+  }
+}
+
+const withoutMetadata: Outcome = {
+  state: 'INCOMPLETE',
+  reason: 'the offset was committed without its metadata; raise offset.metadata.max.bytes at this cluster',
+}
+
+const syncedByPeer: Outcome = {
+  state: 'SYNCED_BY_PEER',
+  reason:
+    'the remote side of the link also syncs this group and may have written this offset; exclude the group there ' +
+    'to sync all its offsets back',
+}
+
+function conflict({ offset }: WantedOffset, here: number): Outcome {
+  const value = here === offset ? 'different commit metadata' : `offset ${here}`
+  return {
+    state: 'CONFLICT',
+    reason: `the group has ${value} here, which this link did not write; adopt the group to overwrite it`,
+  }
+}
+
+function reporter(
+  { states, clock }: WriteGroupParts,
+  { group, sourceGroup }: GroupToSync,
+  { topicType }: SyncedTopics,
+): Report {
+  return (wanted, { state, reason, write }) => {
+    const { topic, partition, offset, commit } = wanted
+    const before = states.of(group, placeText(wanted))
+    const isNewRead = commit.sequence !== before?.commit.sequence
+    const isHeld = heldStates.has(state)
+    const { counts } = states
+    if (write === 'change') counts.synced++
+    if (isNewRead && !isHeld) counts.skipped.set(state, (counts.skipped.get(state) ?? 0) + 1)
+    states.set({
+      group,
+      sourceGroup,
+      topicType,
+      topic,
+      partition,
+      commit,
+      readProblem: isNewRead ? undefined : before?.readProblem,
+      confirmedTimeMs: isHeld ? commit.timeMs : before?.confirmedTimeMs,
+      syncedOffset: write ? offset : before?.syncedOffset,
+      syncedTimeMs: write ? clock.nowMs() : before?.syncedTimeMs,
+      clamped: isClamped(wanted),
+      state,
+      reason,
+    })
+  }
+}

@@ -1,0 +1,73 @@
+/** TopicConfigsSync: the configs that a link owns stay equal to the source's, local changes are undone. Run by the link runtime. */
+import type { TaskError } from '../../api/engine-words.ts'
+import { sourceKeysOf, translateTopicConfigs } from '../../config/translate-topic-configs.ts'
+import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
+import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { askTopics } from '../ask-topics.ts'
+import { taskErrorOf } from '../sync-task.ts'
+
+export interface TopicConfigsSyncParts {
+  readonly source: SourceCluster
+  readonly destination: Pick<Destination, 'topicById'>
+  readonly topicConfigs: Pick<MirrorTopicConfigs, 'of' | 'alter' | 'changesTowards' | 'followed' | 'unfollow'>
+  /** Keys that the link owns on its mirrors. */
+  readonly owned: ReadonlySet<string>
+  readonly signal: AbortSignal
+  /** Is it a mirror still? The source may answer late, and the configs of a topic that stopped are its own. */
+  readonly isMirrored: (mirror: MirrorRecord) => boolean
+  /** Configs of a source topic that its cluster shows otherwise; those that are absent are as it shows them. */
+  readonly trueConfigs: (mirror: MirrorRecord) => TopicConfigs | undefined
+  /** Told what was changed on a mirror. */
+  readonly changed: (record: MirrorRecord, changes: ReadonlyMap<string, string | null>) => void
+}
+
+type TopicConfigs = ReadonlyMap<string, SourceTopicConfig>
+
+/** One round over these mirrors. One bad topic does not stop the rest. */
+export async function syncTopicConfigs(
+  parts: TopicConfigsSyncParts,
+  mirrors: readonly MirrorRecord[],
+): Promise<readonly TaskError[]> {
+  const { source, destination, signal, isMirrored, trueConfigs } = parts
+  const names = [...new Set(mirrors.map(mirror => mirror.sourceTopic))]
+  const keys = sourceKeysOf(parts.owned)
+  const { found, errors } = await askTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
+  const bySource = new Map(found)
+  await Promise.all(
+    mirrors.map(async record => {
+      const described = bySource.get(record.sourceTopic)
+      // Gone here meanwhile, or there: that is for others to tell.
+      if (!described || !destination.topicById(record.topicId) || !isMirrored(record)) return
+      const published = trueConfigs(record)
+      const { values, warnings } = translateTopicConfigs(
+        published ? new Map([...described, ...published]) : described,
+        parts.owned,
+        key => parts.topicConfigs.of(record.topicId, key) !== undefined,
+      )
+      for (const warning of warnings)
+        errors.push({ code: 'INVALID_REQUEST_ERROR', message: `${record.mirrorTopic}: ${warning}` })
+      try {
+        await follow(parts, record, values)
+      } catch (error) {
+        errors.push(taskErrorOf(error, record.mirrorTopic))
+      }
+    }),
+  )
+  return errors
+}
+
+async function follow(
+  { topicConfigs, changed }: TopicConfigsSyncParts,
+  record: MirrorRecord,
+  wanted: ReadonlyMap<string, string>,
+): Promise<void> {
+  const { topicId } = record
+  const changes = topicConfigs.changesTowards(topicId, wanted)
+  if (changes.size > 0) {
+    topicConfigs.unfollow(topicId)
+    await topicConfigs.alter(topicId, changes)
+    changed(record, changes)
+  }
+  topicConfigs.followed(topicId, wanted)
+}

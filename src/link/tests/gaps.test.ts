@@ -1,0 +1,359 @@
+/** The source removes markers and tombstones before the mirror has fetched them. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { ManualClock } from '../../core/clock.ts'
+import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
+import { recordsOf } from '../../protocol/batches/records-of.ts'
+import { EngineWorld, linkRequest, mirrorRequest } from '../fakes/engine-world.ts'
+import { LogScan } from '../mirror/gaps/log-scan.ts'
+import { findLostTombstones } from '../mirror/gaps/lost-tombstones.ts'
+import { markerOf } from '../mirror/partition/batch-reader.ts'
+import { SourceError } from '../ports/index.ts'
+
+const independent = { 'topic.config.sync.include': 'delete.retention.ms' }
+const timestamp = BigInt(new ManualClock().nowMs())
+
+/** One word per offset: `a=1` is a record, `a=` a tombstone, and `_` an offset that the cleaner has emptied. */
+function data(baseOffset: number, text: string, more: Partial<BatchInput> = {}): Buffer {
+  const words = text.split(' ')
+  const records = words.flatMap((word, offsetDelta) => {
+    const [key = '', value] = word.split('=')
+    if (value === undefined) return []
+    return { offsetDelta, timestamp, key: Buffer.from(key), value: value === '' ? null : Buffer.from(value) }
+  })
+  return buildBatch({ baseOffset, leaderEpoch: 0, lastOffsetDelta: words.length - 1, records, ...more })
+}
+
+const by = (id: number, producerEpoch = 0) => ({
+  producerId: BigInt(id),
+  producerEpoch,
+  baseSequence: 0,
+  transactional: true,
+})
+
+const marker = (offset: number, type: 'abort' | 'commit', id: number) =>
+  buildEndMarker({ ...by(id), type, offset, coordinatorEpoch: 0, timestamp, leaderEpoch: 0 })
+
+/** A compacted mirror that has fetched `mirrored` and is paused. */
+async function paused(t: TestContext, mirrored: readonly Buffer[], { link = {}, deleteRetentionMs = 10_000 } = {}) {
+  const world = new EngineWorld()
+  world.cluster.defaultConfigs.set('delete.retention.ms', '86400000')
+  const topic = world.source.addTopic('orders', 1)
+  topic.configs.set('cleanup.policy', { value: 'compact', overridden: true })
+  topic.configs.set('delete.retention.ms', { value: String(deleteRetentionMs), overridden: true })
+  const [source] = topic.partitions
+  ok(source)
+  await world.start()
+  t.after(() => world.engine.stop())
+  await world.engine.createLink(linkRequest('west', link), { validateOnly: false, validateLink: true })
+  await world.engine.createMirror('west', mirrorRequest('orders'))
+  source.append(...mirrored)
+  await world.mirrorAll()
+  const log = world.cluster.topicNamed('orders')?.logs[0]
+  ok(log)
+  log.flushedOffset = log.logEndOffset
+  const alter = (verb: 'pause' | 'resume') =>
+    world.engine.alterMirrors('west', verb, { selection: { names: ['orders'] }, validateOnly: false })
+  const [pause] = await alter('pause')
+  const resume = async (left: readonly Buffer[], logStartOffset = 0) => {
+    Object.assign(source, { batches: [], logStartOffset })
+    source.append(...left)
+    await alter('resume')
+    await world.settle()
+  }
+  const contents = () =>
+    log.batches
+      .flatMap(({ header, bytes: buffer }) => {
+        const type = markerOf({ header, buffer })
+        if (type) return `${header.baseOffset}:${type}(${header.producerId})`
+        return recordsOf(buffer, header).map(({ offset, key, value }) => `${offset}:${key}=${value ?? ''}`)
+      })
+      .join(' ')
+  const incidents = () =>
+    world.engine
+      .describeHistory('west', 'orders')
+      .filter(({ event }) => event.startsWith('lost_'))
+      .map(({ reason }) => reason)
+      .join('\n')
+  return { world, source, log, pause, resume, contents, incidents }
+}
+
+interface Case {
+  readonly mirrored: readonly Buffer[]
+  /** All that the source has at the resume. */
+  readonly left: readonly Buffer[]
+  /** Set for a mirror with independent retention. */
+  readonly logStart?: number
+  /** The pause is far shorter than delete.retention.ms. */
+  readonly isBrief?: true
+  readonly expected: string
+  readonly incident?: RegExp
+}
+
+const cases: Readonly<Record<string, Case>> = {
+  'a marker that retention deleted is replaced before the producer commits again': {
+    mirrored: [data(0, 'a=1', by(7))],
+    left: [data(2, 'b=1', by(7)), marker(3, 'commit', 7)],
+    logStart: 2,
+    expected: '0:a=1 1:abort(7) 2:b=1 3:commit(7)',
+    incident: /outcome is unknown.*producer 7 at offsets 0 to 0/,
+  },
+  'a marker that follows a single deleted offset belongs to the open transaction': {
+    mirrored: [data(0, 'a=1', by(7))],
+    left: [marker(2, 'commit', 7)],
+    logStart: 2,
+    expected: '0:a=1 2:commit(7)',
+    incident: /^[^\n]*cannot be checked[^\n]*$/,
+  },
+  'a marker that compaction removed is replaced, however short the pause': {
+    mirrored: [data(0, 'a=1', by(7))],
+    left: [data(1, 'b=1'), data(3, 'c=1')],
+    isBrief: true,
+    expected: '0:a=1 1:b=1 2:abort(7) 3:c=1',
+    incident: /producer 7/,
+  },
+  'an emptied marker is replaced in place': {
+    mirrored: [data(0, 'a=1', by(7))],
+    left: [data(1, '_', { ...by(7), control: true }), data(2, 'c=1')],
+    expected: '0:a=1 1:abort(7) 2:c=1',
+    incident: /producer 7/,
+  },
+  'a COMMIT marker that may belong to a later transaction does not commit the open one': {
+    mirrored: [data(0, 'a=1', by(7))],
+    left: [marker(3, 'commit', 7), data(4, 'b=1')],
+    expected: '0:a=1 1:abort(7) 3:commit(7) 4:b=1',
+    incident: /producer 7/,
+  },
+  'the producer that continues first gets the first free offset': {
+    mirrored: [data(0, 'a=1', by(7)), data(1, 'b=1', by(8))],
+    left: [data(3, 'c=1', by(8, 1)), data(5, 'd=1')],
+    expected: '0:a=1 1:b=1 2:abort(8) 3:c=1 4:abort(7) 5:d=1',
+    incident: /producer 8 at offsets 1 to 1, producer 7 at offsets 0 to 1/,
+  },
+  'a transaction of which the source has a batch keeps its own marker': {
+    mirrored: [data(0, 'a=0'), data(1, 'a=1', by(7))],
+    left: [data(1, 'a=1', by(7)), marker(5, 'commit', 7)],
+    expected: '0:a=0 1:a=1 5:commit(7)',
+  },
+  'compaction within delete.retention.ms needs no repair': {
+    mirrored: [data(0, 'b=1'), data(1, 'a=1', by(7))],
+    left: [marker(4, 'commit', 7), data(5, 'a=2 b=')],
+    isBrief: true,
+    expected: '0:b=1 1:a=1 4:commit(7) 5:a=2 6:b=',
+  },
+  'lost tombstones take offsets between batches, inside a batch and in an empty batch': {
+    mirrored: [data(0, 'a=1 b=1 c=1 d=1')],
+    left: [
+      data(0, '_ _ _ d=1'),
+      data(5, 'e=1 _ f=1', { compression: 'gzip' }),
+      data(8, '_', by(7)),
+      marker(9, 'abort', 7),
+    ],
+    isBrief: true,
+    expected: '0:a=1 1:b=1 2:c=1 3:d=1 4:c= 5:e=1 6:b= 7:f=1 8:a= 9:abort(7)',
+    incident: /Deleted keys: 3\..*from 4 on: 3$/,
+  },
+  'aborted records neither delete a key nor keep it alive': {
+    mirrored: [data(0, 'a=1 b=1'), data(2, 'a= b=2', by(7)), marker(4, 'abort', 7)],
+    left: [data(0, '_ b=1'), data(7, 'a=3', by(8)), marker(8, 'abort', 8)],
+    expected: '0:a=1 1:b=1 2:a= 3:b=2 4:abort(7) 5:a= 7:a=3 8:abort(8)',
+    incident: /Deleted keys: 1\./,
+  },
+  'keys for which no offset is free are reported': {
+    mirrored: [data(0, 'a=1'), data(1, 'a=', by(7))],
+    left: [data(3, 'b=1')],
+    expected: '0:a=1 1:a= 2:abort(7) 3:b=1',
+    incident: /no room for the rest/,
+  },
+  'a compacted mirror reports that retention may have deleted tombstones': {
+    mirrored: [data(0, 'a=1')],
+    left: [data(2, 'b=1')],
+    logStart: 2,
+    expected: '0:a=1 2:b=1',
+    incident: /below its log start offset 2 cannot be checked/,
+  },
+  'keys that only independent retention keeps are reported and not deleted': {
+    mirrored: [data(0, 'a=1'), data(1, 'b=1')],
+    left: [data(1, 'b=1'), data(3, 'c=1')],
+    logStart: 1,
+    expected: '0:a=1 1:b=1 3:c=1',
+    incident: /below its log start offset 1 cannot be checked/,
+  },
+}
+
+for (const [name, { mirrored, left, logStart, isBrief, expected, incident }] of Object.entries(cases))
+  test(name, async t => {
+    const { world, resume, contents, incidents } = await paused(t, mirrored, {
+      link: logStart ? independent : {},
+      deleteRetentionMs: isBrief ? 3_600_000 : 0,
+    })
+    await resume(left, logStart)
+    await world.mirrorAll()
+    equal(contents(), expected)
+    match(incidents(), incident ?? /^$/)
+    await world.start()
+    await world.mirrorAll()
+    equal(contents(), expected, 'a crash before the flush leads to the same log')
+    equal(world.engine.describeMirror('west', 'orders').status, 'ACTIVE')
+  })
+
+test('a transaction that is still open at the source survives the deletion of its records', async t => {
+  const { world, source, resume, contents } = await paused(t, [data(0, 'a=1', by(9))], { link: independent })
+  source.openSince = 0
+  await resume([data(5, 'b=1')], 5)
+  await world.mirrorAll()
+  equal(contents(), '0:a=1 5:b=1')
+})
+
+test('a tombstone that expires between the audit and its fetch is restored', async t => {
+  const { world, source, resume, contents } = await paused(t, [data(0, 'a=1')])
+  await resume([data(2, 'b=1'), data(3, 'a='), data(4, 'c=1')])
+  const from = source.from.bind(source)
+  source.from = offset => (offset === 1 ? data(2, 'b=1') : from(offset))
+  await world.mirrorAll(1)
+  source.batches.splice(1, 1)
+  await world.mirrorAll()
+  equal(contents(), '0:a=1 2:b=1 3:a= 4:c=1')
+})
+
+test('a large partition is not audited at every gap, and still loses no tombstone', async t => {
+  const large = data(0, `large=${'x'.repeat(5 << 20)}`)
+  const { world, source, resume, contents } = await paused(t, [large, data(1, 'a=1'), data(2, 'b=1')], {
+    deleteRetentionMs: 0,
+  })
+  const later = [8, 10, 12, 14].map(offset => data(offset, 'c=1'))
+  await resume([large, data(2, 'b=1'), data(4, 'c=1'), data(5, 'a='), ...later])
+  let audits = 0
+  source.from = offset => {
+    if (offset === 0) audits++
+    return source.batches.find(batch => batch.readBigInt64BE() >= offset) ?? Buffer.alloc(0)
+  }
+  await world.mirrorAll(1)
+  source.batches.splice(3, 1)
+  await world.mirrorAll(1)
+  source.batches.splice(1, 1)
+  await world.mirrorAll(4)
+  equal(contents().replace(/^\S+ /, ''), '1:a=1 2:b=1 4:c=1 5:a= 8:c=1 10:c=1 12:c=1 13:b= 14:c=1')
+  equal(audits, 3)
+})
+
+test('a key survives if its open transaction commits and is compacted during the audit', async t => {
+  const mirrored = [data(0, 'a=0'), data(1, 'a=1', by(7))]
+  const { world, source, resume, contents, incidents } = await paused(t, mirrored)
+  await resume([...mirrored, data(3, 'b=1')])
+  const from = source.from.bind(source)
+  source.from = offset => {
+    if (offset === 0) {
+      source.from = from
+      source.batches.shift()
+      source.append(marker(4, 'commit', 7))
+    }
+    return from(offset)
+  }
+  await world.mirrorAll()
+  deepEqual([contents(), incidents()], ['0:a=0 1:a=1 3:b=1 4:commit(7)', ''])
+})
+
+for (const rewrites of [8, 40])
+  test(`a key survives if it is rewritten and compacted ahead of the audit ${rewrites} times`, async t => {
+    const { world, source, resume, contents, incidents } = await paused(t, [data(0, 'a=0')])
+    await resume([data(2, 'b=1'), data(3, 'a=1')])
+    const from = source.from.bind(source)
+    let latest = 3
+    source.from = offset => {
+      if (offset === 1) return data(2, 'b=1')
+      if (offset > 1 && latest < 3 + 2 * rewrites) {
+        source.batches.pop()
+        source.append(data(++latest, 'b=1'), data(++latest, 'a=1'))
+      }
+      return from(offset)
+    }
+    await world.mirrorAll()
+    await world.clock.advance(1000)
+    await world.mirrorAll()
+    deepEqual([contents().match(/a=\d*/g), incidents()], [['a=0', 'a=1'], ''])
+  })
+
+for (const event of ['fails', 'changes its leader'])
+  test(`the mirror is unchanged if the source ${event} during the audit`, async t => {
+    const { world, source, resume, contents, incidents } = await paused(t, [data(0, 'a=1')])
+    await resume([data(2, 'b=1')])
+    const from = source.from.bind(source)
+    source.from = offset => {
+      if (offset === 0 && event === 'fails') throw new SourceError('tcp', 'connection lost')
+      if (offset === 0) source.leaderEpoch++
+      return from(offset)
+    }
+    await world.mirrorAll()
+    deepEqual([contents(), incidents()], ['0:a=1', ''])
+    source.from = from
+    await world.clock.advance(1000)
+    await world.mirrorAll()
+    equal(contents(), '0:a=1 1:a= 2:b=1')
+  })
+
+for (const [policy, status, expected] of [
+  ['fail', 'FAILED', '0:z=1 1:a=1 2:b=1'],
+  ['truncate', 'ACTIVE', '0:z=1 4:a=2 5:b=2'],
+] as const)
+  test(`two transactions in doubt and one free offset follow the truncation policy ${policy}`, async t => {
+    const mirrored = [data(0, 'z=1'), data(1, 'a=1', by(7)), data(2, 'b=1', by(8))]
+    const { world, resume, contents } = await paused(t, mirrored, {
+      link: { 'mirror.unclean.truncation.policy': policy },
+    })
+    await resume([data(0, 'z=1'), data(4, 'a=2', by(7)), data(5, 'b=2', by(8))])
+    await world.mirrorAll()
+    deepEqual([world.engine.describeMirror('west', 'orders').status, contents()], [status, expected])
+  })
+
+test('verify does not take an aborted record for the successor of a key that only the mirror has', async t => {
+  const later = [data(1, 'a=2', by(7)), marker(2, 'abort', 7)]
+  const { world, resume } = await paused(t, [data(0, 'a=1'), ...later])
+  await resume(later)
+  const { id } = world.engine.verifications.begin('west', {
+    selection: { names: ['orders'] },
+    partitions: undefined,
+    fromOffset: undefined,
+    toOffset: undefined,
+    maxBytesPerSecond: undefined,
+  })
+  for (let turn = 0; turn < 10; turn++) {
+    await world.settle()
+    await world.clock.advance(100)
+  }
+  equal(world.engine.verifications.describe('west', id).outcome, 'DIFFERENT')
+})
+
+test('keys that exceed the memory limit are searched in several passes', async t => {
+  const values = (count: number, value: number) =>
+    Array.from({ length: count }, (_, key) => `k${key}=${value}`).join(' ')
+  const { world, resume } = await paused(t, [data(0, values(100, 1))])
+  await resume([data(103, values(97, 2))])
+  const [settings] = world.source.opened
+  const topicId = world.cluster.topicNamed('orders')?.topicId
+  ok(settings && topicId)
+  const log = await world.cluster.destination(world.process).openMirrorLog(topicId, 0)
+  const scan = new LogScan(
+    { source: world.source.open(settings), sourceTopic: 'orders', partition: 0, log },
+    0,
+    Buffer.alloc(0),
+  )
+  const { keys, room } = await findLostTombstones(scan, { from: 0, committed: new Set(), keyBytesMax: 1000 })
+  deepEqual([keys.map(String).sort(), room], [['k97', 'k98', 'k99'], 3])
+})
+
+test('a compacted mirror warns at the pause and before the pause reaches delete.retention.ms', async t => {
+  const { world, pause, resume } = await paused(t, [data(0, 'a=1')])
+  const view = () => world.engine.describeMirror('west', 'orders')
+  match(pause?.warnings?.join() ?? '', /Resume it within delete.retention.ms \(10000 ms\)/)
+  await world.clock.advance(4000)
+  equal(view().reason, 'paused on request')
+  await world.start()
+  await world.clock.advance(2000)
+  match(view().reason ?? '', /^paused on request; the lag exceeds half of delete.retention.ms/)
+  equal(view().deleteRetentionRatio, 0.6)
+  await resume([data(0, 'a=1')])
+  await world.mirrorAll()
+  deepEqual([view().reason, view().deleteRetentionRatio], [null, 0])
+})

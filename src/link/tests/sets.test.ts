@@ -1,0 +1,120 @@
+/** Actions on many topics: their cost in state writes, the isolation of a bad topic, and units. */
+import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { MirrorVerb } from '../api/engine-api.ts'
+import { batchAt, EngineWorld, linkRequest } from '../fakes/engine-world.ts'
+import { commitAtSource, here, syncing } from '../fakes/groups-world.ts'
+import { sampleMirror } from '../fakes/sample-records.ts'
+import { syncUnits } from '../tasks/promotion/final-syncs.ts'
+import { promotionUnits } from '../tasks/promotion/promotion-units.ts'
+
+const namesOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `t${1000 + index}`)
+
+async function mirroring(names: readonly string[]): Promise<EngineWorld> {
+  const world = new EngineWorld()
+  await world.start()
+  for (const name of names) world.source.addTopic(name, 2).partitions[0]?.append(batchAt(0, 3, { producerId: 9n }))
+  const topicFilters = [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }]
+  const request = linkRequest('west', {
+    ...syncing,
+    'auto.create.mirror.topics.enable': 'true',
+    'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters }),
+  })
+  await world.engine.createLink(request, { validateOnly: false, validateLink: true })
+  await world.settle()
+  return world
+}
+
+async function run(
+  world: EngineWorld,
+  verb: MirrorVerb,
+  { names, together = false }: { names: string[]; together?: boolean },
+): Promise<void> {
+  await world.engine.alterMirrors('west', verb, { selection: { names }, validateOnly: false, together })
+  await world.clock.advance(1000)
+  await world.settle()
+}
+
+const statuses = (world: EngineWorld, names: readonly string[]): string[] =>
+  names.map(name => world.engine.describeMirror('west', name).status)
+
+const count = (world: EngineWorld, effect: string): number =>
+  world.process.effects.filter(name => name === effect).length
+
+for (const [verb, together] of [
+  ['promote', false],
+  ['promote', true],
+  ['failover', false],
+] as const)
+  test(`auto-create and ${verb} (together: ${together}) write as often for 120 topics as for 3`, async () => {
+    const costOf = async (names: string[]): Promise<object> => {
+      const world = await mirroring(names)
+      const creating = count(world, 'append state')
+      await world.mirrorAll()
+      commitAtSource(world, 'all', Object.fromEntries(names.map(name => [`${name}/0`, 2])))
+      const before = count(world, 'append state')
+      await run(world, verb, { names, together })
+      deepStrictEqual(new Set(statuses(world, names)), new Set(['STOPPED']))
+      strictEqual(Object.keys(here(world, 'all')).length, names.length)
+      strictEqual(count(world, 'commit group offsets'), 1)
+      await world.engine.stop()
+      ok(creating > 0)
+      const recordBytes = Math.max(
+        ...world.cluster.stateRecords.slice(-names.length * 4).map(({ value }) => value?.length ?? 0),
+      )
+      return { creating, stopping: count(world, 'append state') - before, recordBytes }
+    }
+    deepStrictEqual(await costOf(namesOf(120)), await costOf(namesOf(3)))
+  })
+
+test('a topic that lags holds up no other topic of the request', async () => {
+  const names = ['a', 'b', 'c']
+  const world = await mirroring(names)
+  await world.mirrorAll()
+  world.source.topics.get('b')?.partitions[0]?.append(batchAt(3, 1))
+  await run(world, 'promote', { names: [...names, 'missing'] })
+  deepStrictEqual(statuses(world, names), ['STOPPED', 'PENDING_STOPPED', 'STOPPED'])
+  await world.engine.stop()
+})
+
+test('a failed member blocks its unit after both its neighbours were failed over', async () => {
+  const names = ['a', 'b', 'c', 'd']
+  const world = await mirroring(names)
+  await world.mirrorAll()
+  world.source.topics.get('c')?.partitions[0]?.append(batchAt(3, 1).fill(0, 17, 21))
+  await run(world, 'promote', { names, together: true })
+  await world.mirrorAll()
+  await run(world, 'failover', { names: ['b', 'd'] })
+  deepStrictEqual(statuses(world, names), ['PENDING_STOPPED', 'STOPPED', 'FAILED', 'STOPPED'])
+  match(world.engine.describeMirror('west', 'a').reason ?? '', /'c'.* is FAILED/)
+  await run(world, 'failover', { names: ['c'] })
+  deepStrictEqual(statuses(world, ['a']), ['STOPPED'])
+  await world.engine.stop()
+})
+
+test('a unit that was stored as lists of topics stays a unit', () => {
+  const pending = { state: 'PENDING_STOPPED', stopping: undefined } as const
+  const records = [
+    sampleMirror({ ...pending, mirrorTopic: 'a', together: ['b'] }),
+    sampleMirror({ ...pending, mirrorTopic: 'b', together: ['a'] }),
+  ]
+  deepStrictEqual(promotionUnits(records), [{ records, blockedBy: undefined }])
+})
+
+test('an error of the final sync blocks the topic that it names, or all topics if it names none', async () => {
+  const units = ['a', 'b'].map(name => [sampleMirror({ mirrorTopic: name, sourceTopic: name })])
+  const blocked = async (message: string): Promise<number[]> => {
+    const errors = await syncUnits(
+      {
+        finalSyncs: async records =>
+          records.some(({ mirrorTopic }) => mirrorTopic === 'b') ? [{ code: 'INTERNAL_ERROR', message }] : [],
+        link: { groupStates: { all: () => [] } },
+      },
+      units,
+    )
+    return errors.map(({ length }) => length)
+  }
+  deepStrictEqual(await blocked('b: not authorized'), [0, 1])
+  deepStrictEqual(await blocked('connection refused'), [1, 1])
+  deepStrictEqual(await blocked('a: names the wrong topic'), [1, 1])
+})

@@ -1,0 +1,42 @@
+/** The calls between Lockstep nodes of a cluster as they travel, by name: what is asked, and what is answered. */
+import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
+import type { FetchingHold, MirrorRef, PartitionReport } from '../../link/api/node-api.ts'
+
+export interface CallBodies {
+  readonly 'stop-fetching': {
+    readonly asked: { readonly mirror: MirrorRef; readonly position: number }
+    readonly answer: readonly PartitionReport[]
+  }
+  readonly 'hold-fetching': {
+    readonly asked: { readonly mirror: MirrorRef; readonly position: number; readonly hold: FetchingHold }
+    readonly answer: readonly PartitionReport[]
+  }
+  readonly 'release-fetching': {
+    readonly asked: { readonly mirror: MirrorRef; readonly holdId: string }
+    readonly answer: null
+  }
+  /** Several calls in one request, each with its own result. Older nodes do not know it. */
+  readonly batch: {
+    readonly asked: { readonly calls: readonly BatchedCall[] }
+    readonly answer: readonly CallAnswer<FetchingCall>[]
+  }
+  readonly reports: { readonly asked: object; readonly answer: readonly PartitionReport[] }
+  readonly logs: {
+    readonly asked: { readonly requests: readonly LogRequest[] }
+    readonly answer: readonly LogResult[]
+  }
+}
+
+export type FetchingCall = 'stop-fetching' | 'hold-fetching' | 'release-fetching'
+
+export interface BatchedCall {
+  readonly name: FetchingCall
+  readonly asked: CallBodies[FetchingCall]['asked']
+}
+
+export type CallName = keyof CallBodies
+
+/** Errors of REST have a message too. */
+export type CallAnswer<N extends CallName> =
+  | { readonly kind: 'done'; readonly answer: CallBodies[N]['answer'] }
+  | { readonly kind?: 'failed'; readonly message: string }

@@ -1,0 +1,54 @@
+/** Answers the calls of the link coordinator on another node: looks whether it is that, then asks the engine or the logs of this node. Given to REST by the start of a joined node. */
+import { messageOf } from '../../core/errors.ts'
+import type { CoordinatorTerms } from '../../destination/joined/coordinator-terms.ts'
+import type { MirrorLogService } from '../../destination/joined/mirror-log-service.ts'
+import type { NodeEngine } from '../../link/api/node-api.ts'
+import type { NodeCallHandler } from '../../rest/ports.ts'
+import type { CallAnswer, CallBodies, CallName } from './node-call-messages.ts'
+
+export interface NodeCallServiceOptions {
+  readonly terms: Pick<CoordinatorTerms, 'refusal'>
+  readonly engine: NodeEngine
+  readonly logs: Pick<MirrorLogService, 'serve'>
+}
+
+type Answers = { readonly [N in CallName]: (asked: CallBodies[N]['asked']) => Promise<CallBodies[N]['answer']> }
+
+export class NodeCallService implements NodeCallHandler {
+  readonly #terms: NodeCallServiceOptions['terms']
+  readonly #answers: Answers
+
+  constructor({ terms, engine, logs }: NodeCallServiceOptions) {
+    this.#terms = terms
+    this.#answers = {
+      'stop-fetching': ({ mirror, position }) => engine.stopFetching(mirror, position),
+      'hold-fetching': ({ mirror, position, hold }) => engine.holdFetching(mirror, position, hold),
+      'release-fetching': async ({ mirror, holdId }) => {
+        await engine.releaseFetching(mirror, holdId)
+        return null
+      },
+      batch: ({ calls }) => Promise.all(calls.map(({ name, asked }) => this.#run(name, asked))),
+      reports: () => engine.reports(),
+      logs: ({ requests }) => logs.serve(requests),
+    }
+  }
+
+  /** The body is what another node of this cluster has signed. */
+  async answer(name: string, body: unknown, nodeId: number): Promise<CallAnswer<CallName>> {
+    const { term } = (body ?? {}) as { readonly term?: unknown }
+    if (typeof term !== 'number' || !Object.hasOwn(this.#answers, name))
+      return { kind: 'failed', message: `this node does not support the call '${name}' with these arguments` }
+    const refusal = this.#terms.refusal({ nodeId, term })
+    if (refusal !== undefined) return { kind: 'failed', message: refusal }
+    return await this.#run(name as CallName, body)
+  }
+
+  async #run<N extends CallName>(name: N, body: unknown): Promise<CallAnswer<N>> {
+    const call = this.#answers[name] as (asked: unknown) => Promise<CallBodies[N]['answer']>
+    try {
+      return { kind: 'done', answer: await call(body) }
+    } catch (error) {
+      return { kind: 'failed', message: messageOf(error) }
+    }
+  }
+}

@@ -1,0 +1,133 @@
+/** Calls of the link coordinator to other Lockstep nodes of its cluster: to their REST, signed as requests that are passed on, with the term in which it coordinates. Made by the start of a joined node. */
+
+import { mapBounded } from '../../core/bounded-work.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { nodeCallBatches } from '../../destination/joined/node-call-batches.ts'
+import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
+import type { ClusterNodes, FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../../link/api/node-api.ts'
+import { NotLinkCoordinator } from '../../link/ports/index.ts'
+import { lockstepNode, lockstepNodes, restUrlOf } from '../../metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { type Forwarding, nodeCallPath } from '../../rest/ports.ts'
+import type { BatchedCall, CallAnswer, CallBodies, CallName, FetchingCall } from './node-call-messages.ts'
+
+export interface NodeCallsOptions {
+  readonly nodeId: number
+  readonly image: () => MetadataImage
+  /** In which this node coordinates; undefined = it does not. */
+  readonly term: () => number | undefined
+  readonly forwarding: Pick<Forwarding, 'vouch' | 'send'>
+}
+
+/** No longer than requests of a deposed coordinator are waited for by the next. */
+const TIMEOUT_MS = 10_000
+/** Concurrent calls to a node that does not support batches. */
+const SINGLE_CALLS_MAX = 8
+
+/** Who asks is the node itself; that it is one says the signature. */
+const client = { principal: { type: 'User', name: 'lockstep' }, host: '', loggedIn: true } as const
+
+export class NodeCalls implements ClusterNodes {
+  readonly #o: NodeCallsOptions
+  readonly #closed = new AbortController()
+  readonly #batches = nodeCallBatches((nodeId, calls: readonly BatchedCall[]) => this.#sendBatch(nodeId, calls))
+
+  constructor(options: NodeCallsOptions) {
+    this.#o = options
+  }
+
+  leading(topicId: Uuid): readonly number[] {
+    const image = this.#o.image()
+    const leaders = new Set(image.topics.get(topicId)?.partitions.map(({ leader }) => leader))
+    return [...leaders].filter(id => id !== this.#o.nodeId && lockstepNode(image, id) !== undefined)
+  }
+
+  all(): readonly number[] {
+    const others = lockstepNodes(this.#o.image()).filter(
+      ({ isActive, brokerId }) => isActive && brokerId !== this.#o.nodeId,
+    )
+    return others.map(({ brokerId }) => brokerId)
+  }
+
+  engine(nodeId: number): NodeEngine {
+    return {
+      stopFetching: (mirror: MirrorRef, position: number) =>
+        this.#callBatched(nodeId, 'stop-fetching', { mirror, position }),
+      holdFetching: (mirror: MirrorRef, position: number, hold: FetchingHold) =>
+        this.#callBatched(nodeId, 'hold-fetching', { mirror, position, hold }),
+      releaseFetching: async (mirror: MirrorRef, holdId: string) => {
+        await this.#callBatched(nodeId, 'release-fetching', { mirror, holdId })
+      },
+      reports: (): Promise<readonly PartitionReport[]> => this.#call(nodeId, 'reports', {}),
+    }
+  }
+
+  close(): void {
+    this.#closed.abort(new Error('this node is stopping'))
+  }
+
+  logs(nodeId: number, requests: readonly LogRequest[]): Promise<readonly LogResult[]> {
+    return this.#call(nodeId, 'logs', { requests })
+  }
+
+  async #callBatched<N extends FetchingCall>(
+    nodeId: number,
+    name: N,
+    asked: CallBodies[N]['asked'],
+  ): Promise<CallBodies[N]['answer']> {
+    // The caller may pass a whole mirror record.
+    const { linkId, mirrorTopic, topicId } = asked.mirror
+    const response = await this.#batches(nodeId, {
+      name,
+      asked: { ...asked, mirror: { linkId, mirrorTopic, topicId } },
+    })
+    return this.#resultOf(nodeId, response as CallAnswer<N>)
+  }
+
+  async #sendBatch(nodeId: number, calls: readonly BatchedCall[]): Promise<readonly CallAnswer<FetchingCall>[]> {
+    const response = await this.#send(nodeId, 'batch', { calls })
+    if (response.kind === 'done') return response.answer
+    // An older node rejects the batch as a whole, without running any of it.
+    return await mapBounded(calls, SINGLE_CALLS_MAX, ({ name, asked }) => this.#send(nodeId, name, asked))
+  }
+
+  async #call<N extends CallName>(
+    nodeId: number,
+    name: N,
+    asked: CallBodies[N]['asked'],
+  ): Promise<CallBodies[N]['answer']> {
+    return this.#resultOf(nodeId, await this.#send(nodeId, name, asked))
+  }
+
+  #resultOf<N extends CallName>(nodeId: number, response: CallAnswer<N>): CallBodies[N]['answer'] {
+    if (response.kind === 'done') return response.answer
+    const node = lockstepNode(this.#o.image(), nodeId)
+    throw new Error(`node ${nodeId} (${node ? restUrlOf(node) : 'unregistered'}): ${response.message}`)
+  }
+
+  async #send<N extends CallName>(nodeId: number, name: N, asked: CallBodies[N]['asked']): Promise<CallAnswer<N>> {
+    const { image, term, forwarding, nodeId: own } = this.#o
+    const present = term()
+    if (present === undefined) throw new NotLinkCoordinator(`node ${own} is not the link coordinator`)
+    const node = lockstepNode(image(), nodeId)
+    if (!node) throw new Error(`broker ${nodeId} is not a Lockstep node`)
+    const url = nodeCallPath(name)
+    const body = JSON.stringify({ term: present, ...asked })
+    const request = { method: 'POST', url, body }
+    try {
+      const answer = await forwarding.send(`${restUrlOf(node)}${url}`, {
+        method: 'POST',
+        headers: {
+          'x-lockstep-forwarded': forwarding.vouch(request, { client, nodeId }),
+          'content-type': 'application/json',
+        },
+        body,
+        signal: AbortSignal.any([this.#closed.signal, AbortSignal.timeout(TIMEOUT_MS)]),
+      })
+      return (await answer.json()) as CallAnswer<N>
+    } catch (error) {
+      throw new Error(`node ${nodeId} (${restUrlOf(node)}): ${messageOf(error)}`, { cause: error })
+    }
+  }
+}

@@ -1,0 +1,33 @@
+/** Completes `GET /nodes` with the readiness of the other nodes. The metadata only shows that they send heartbeats. */
+import { messageOf } from '../../core/errors.ts'
+import type { NodeView } from '../../rest/cluster-ports.ts'
+import type { Forwarding } from '../../rest/ports.ts'
+
+const TIMEOUT_MS = 3000
+
+export function withOtherNodesHealth(
+  nodes: readonly NodeView[],
+  ownId: number,
+  http: Pick<Forwarding, 'send'>,
+): Promise<NodeView[]> {
+  return Promise.all(
+    nodes.map(async (node): Promise<NodeView> => {
+      if (node.nodeId === ownId || node.health !== 'HEALTHY') return node
+      const healthMessage = await whyNotReady(node, http)
+      return healthMessage === undefined ? node : { ...node, health: 'UNHEALTHY', healthMessage }
+    }),
+  )
+}
+
+async function whyNotReady({ restUrl }: NodeView, http: Pick<Forwarding, 'send'>): Promise<string | undefined> {
+  try {
+    const response = await http.send(`${restUrl}/readyz`, {
+      redirect: 'error',
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    })
+    const { reasons } = (await response.json()) as { readonly reasons?: readonly string[] }
+    return response.ok ? undefined : (reasons?.join('; ') ?? `/readyz returned ${response.status}`)
+  } catch (error) {
+    return `its REST API cannot be reached at ${restUrl}: ${messageOf(error)}`
+  }
+}
