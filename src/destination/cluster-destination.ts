@@ -14,7 +14,9 @@ import type {
   DestinationTopicConfig,
   GroupCommit,
   GroupOffset,
+  KafkaLog,
   MirrorLog,
+  NodeLog,
   WriteFence,
 } from '../link/ports/index.ts'
 import { configLayers, effectiveTopicConfig } from '../metadata/config-resolution.ts'
@@ -147,15 +149,15 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
     return () => this.#listeners.delete(listener)
   }
 
-  openEndingLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
+  openLog(topicId: Uuid, partition: number): Promise<NodeLog | KafkaLog> {
+    return this.openNodeLog(topicId, partition)
+  }
+
+  openNodeLog(topicId: Uuid, partition: number): Promise<NodeLog> {
     return this.openMirrorLog(topicId, partition)
   }
 
-  openMirrorLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
-    return this.openLedLog(topicId, partition)
-  }
-
-  async openLedLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
+  async openMirrorLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
     const { replicas } = this.#o
     return new LocalMirrorLog(replicas.lookup(topicId, partition), replicas, {
       reclaim: this.reclaim,

@@ -74,28 +74,6 @@ test('a topic grows to a number of partitions, once', async () => {
   await node.close()
 })
 
-test('a mirror log appends with compare-and-set, and says who is wrong', async () => {
-  const { node, destination } = await startNode()
-  const { topicId } = await node.createTopic('orders')
-  const log = await destination.openMirrorLog(topicId, 0)
-  await log.startAt(100)
-  const state = await log.append(batchAt(100, 5, { producerId: 9n, transactional: true }), { expectedEndOffset: 100 })
-  equal(state.logEndOffset, 105)
-  await rejects(log.append(batchAt(105, 1), { expectedEndOffset: 100 }), MirrorLogConflict)
-  equal(log.producerIdMax(), 9n)
-  deepEqual(
-    log.openTransactions().map(({ firstOffset }) => firstOffset),
-    [100],
-  )
-  equal((await log.lastBatch())?.lastOffset, 104)
-  equal((await log.readBatches({ offset: 100, maxBytes: 1000 })).length > 0, true)
-  await log.abortOpenTransactions()
-  equal(log.state().logEndOffset, 106)
-  deepEqual(log.openTransactions(), [])
-  await rejects(destination.openMirrorLog(ZERO_UUID, 0))
-  await node.close()
-})
-
 // A full disk or a failed sync takes the log out of service; the node opens it again by itself. The mirror held on to the log
 // that had failed, and waited for it until the node was restarted.
 test('a mirror log goes on with the log that was opened again after a failure', async () => {

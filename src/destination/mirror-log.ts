@@ -20,7 +20,8 @@ export interface LogReclaim {
 }
 
 export class LocalMirrorLog implements MirrorLog {
-  readonly capabilities = { truncate: true, startAnywhere: true, resetProducers: true }
+  readonly ledBy = 'node'
+  readonly canResetProducers = true
   readonly #replicas: MirrorContext & Pick<ReplicaSet, 'lookup'>
   readonly #reclaim: LogReclaim | undefined
   readonly #diskSlots: ByteBudget
@@ -67,6 +68,10 @@ export class LocalMirrorLog implements MirrorLog {
 
   startAt(offset: number): Promise<MirrorLogState> {
     return conflicts(this.#current().mirror.startAt(offset))
+  }
+
+  settle(): Promise<MirrorLogState> {
+    return this.raiseLogStart(0)
   }
 
   raiseLogStart(offset: number): Promise<MirrorLogState> {

@@ -182,7 +182,7 @@ export class SimulatedCluster extends FakeCluster {
       if (found.kind === 'offsets') this.#seen.set(groupId, [...recent, { bounds: this.#bounds(), atMs }])
       return found
     }
-    const openMirrorLog: Destination['openMirrorLog'] = (topicId, partition) => {
+    const openNodeLog: Destination['openNodeLog'] = (topicId, partition) => {
       const topic = this.topics.get(topicId)
       const log = topic?.logs[partition]
       if (log)
@@ -190,9 +190,9 @@ export class SimulatedCluster extends FakeCluster {
           from: log.logStartOffset,
           to: log.logEndOffset,
         })
-      return inner.openMirrorLog(topicId, partition)
+      return inner.openNodeLog(topicId, partition)
     }
-    return Object.assign(Object.create(inner) as Destination, { groupOffsets, openMirrorLog })
+    return Object.assign(Object.create(inner) as Destination, { groupOffsets, openNodeLog })
   }
 
   #judgeOffset(groupId: string, written: GroupOffset, before: number | undefined): void {

@@ -1,9 +1,7 @@
 /** A Kafka cluster that this node has joined as the link engine's Destination: topics placed on Lockstep nodes and Java brokers, groups asked of their coordinators over the network. Made by the composition root. */
 
 import type { Connections } from '../../client/shared-requests.ts'
-
 import { Batcher } from '../../core/batcher.ts'
-
 import type { Random } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type {
@@ -13,7 +11,8 @@ import type {
   DestinationGroup,
   GroupCommit,
   GroupOffset,
-  MirrorLog,
+  KafkaLog,
+  NodeLog,
   WriteFence,
 } from '../../link/ports/index.ts'
 import type { NewTopic } from '../../metadata/controller-port.ts'
@@ -100,27 +99,25 @@ export class JoinedDestination extends ClusterDestination {
       .map(({ producerId }) => producerId)
   }
 
-  override async openMirrorLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
+  override async openNodeLog(topicId: Uuid, partition: number): Promise<NodeLog> {
     const { controller, brokerId, nodeLogs } = this.#o
     const { image } = controller
     const topic = image.topics.get(topicId)
     const { leader = -1, leaderEpoch = -1 } = topic?.partitions[partition] ?? {}
-    if (!topic || leader === brokerId || !lockstepNode(image, leader)) return await this.openLedLog(topicId, partition)
+    if (!topic || leader === brokerId || !lockstepNode(image, leader))
+      return await this.openMirrorLog(topicId, partition)
     const call: NodeLogs['call'] = (node, request) => nodeLogs.call(node, request)
-    return await OtherNodeLog.open({
-      ...{ topicId, partition, leader, leaderEpoch, call },
-      name: `${topic.name}-${partition}`,
-    })
+    return await OtherNodeLog.open({ topicId, partition, leader, leaderEpoch, call })
   }
 
   /** Of a partition that a Kafka broker leads: of an ordinary topic, or a mirror's that nobody of ours is left to lead. */
-  override async openEndingLog(topicId: Uuid, partition: number): Promise<MirrorLog> {
+  override async openLog(topicId: Uuid, partition: number): Promise<NodeLog | KafkaLog> {
     const { controller, client } = this.#o
     const { image } = controller
     const topic = image.topics.get(topicId)
     const placed = topic?.partitions[partition]
     if (!topic || !placed || placed.leader < 0 || isLockstepNode(image, placed.leader))
-      return await this.openMirrorLog(topicId, partition)
+      return await this.openNodeLog(topicId, partition)
     return await KafkaBrokerLog.open({ topic: topic.name, partition, placed, client })
   }
 

@@ -2,7 +2,6 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { BrokerClient } from '../../client/broker-client.ts'
-import { MirrorLogConflict } from '../../link/ports/index.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { FakeBrokers } from './fakes/fake-brokers.ts'
@@ -70,7 +69,6 @@ test('it is read up to its high watermark, and what is above that can be asked f
   deepEqual([batch?.baseOffset, batch?.lastOffset], [3, 4])
   equal(await client.logEnd(2, 'orders', 0), 9)
   await rejects(log.readBatches({ offset: 7, maxBytes: 1 }), /Fetch for orders-0 failed: OFFSET_OUT_OF_RANGE/)
-  await rejects(log.truncateTo(), MirrorLogConflict)
 })
 
 test('it counts as compacted where its policy says so and something is missing in it', async () => {

@@ -2,10 +2,11 @@
  * A partition that a Kafka broker leads, an ordinary one or a mirror's whose node is dead: looked at and ended over the network, by
  * Kafka's own means. Opened by the joined destination for stops and restores; nothing is mirrored into it.
  */
+
 import type { BrokerClient } from '../../client/broker-client.ts'
 import { hasErrorCode } from '../../client/broker-error.ts'
 import type { ProducerState } from '../../client/partition-requests.ts'
-import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
+import type { KafkaLog, MirrorLogState, OpenTransaction } from '../../link/ports/index.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
 import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
@@ -24,8 +25,8 @@ export interface KafkaBrokerLogOptions {
 }
 
 /** What was there when it was opened, or after the last abort. */
-export class KafkaBrokerLog implements MirrorLog {
-  readonly capabilities = { truncate: false, startAnywhere: false, resetProducers: false }
+export class KafkaBrokerLog implements KafkaLog {
+  readonly ledBy = 'kafka'
   readonly #o: KafkaBrokerLogOptions
   #state: MirrorLogState
   #producers: readonly ProducerState[]
@@ -50,25 +51,6 @@ export class KafkaBrokerLog implements MirrorLog {
     return this.#state
   }
 
-  async reclaim(): Promise<void> {}
-
-  append(): Promise<MirrorLogState> {
-    return this.#refuse()
-  }
-
-  /** An empty log of a Kafka broker begins where it begins. */
-  async startAt(): Promise<MirrorLogState> {
-    return this.#state
-  }
-
-  async raiseLogStart(): Promise<MirrorLogState> {
-    return this.#state
-  }
-
-  truncateTo(): Promise<MirrorLogState> {
-    return this.#refuse()
-  }
-
   openTransactions(): readonly OpenTransaction[] {
     return this.#producers.flatMap(({ producerId, producerEpoch, transactionStart: firstOffset }) =>
       firstOffset === undefined ? [] : [{ producerId, producerEpoch, firstOffset }],
@@ -88,15 +70,6 @@ export class KafkaBrokerLog implements MirrorLog {
     this.#state = await stateOf(this.#o)
     this.#producers = await producersOf(this.#o)
     return open
-  }
-
-  /** A Kafka leader rejects a marker with a lower epoch. Only its followers accept one. */
-  resetProducers(): Promise<void> {
-    return this.#refuse()
-  }
-
-  async lastBatch(): Promise<undefined> {
-    return undefined
   }
 
   /** What is below the high watermark. */
@@ -123,18 +96,6 @@ export class KafkaBrokerLog implements MirrorLog {
 
   producerIds(): readonly bigint[] {
     return this.#producers.filter(hasProducerState).map(({ producerId }) => producerId)
-  }
-
-  retentionBytesAtRisk(): Promise<number> {
-    return this.#refuse()
-  }
-
-  /** What its leader lets others read is replicated. */
-  async flush(): Promise<void> {}
-
-  #refuse(): Promise<never> {
-    const { topic, partition, placed } = this.#o
-    return Promise.reject(new MirrorLogConflict(`broker ${placed.leader} leads ${topic}-${partition}`))
   }
 }
 

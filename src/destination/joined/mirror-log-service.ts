@@ -3,7 +3,8 @@
 import { messageOf } from '../../core/errors.ts'
 import { retentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { type MirrorLog, MirrorLogConflict } from '../../link/ports/index.ts'
+import type { NodeLog } from '../../link/ports/index.ts'
+import { MirrorLogConflict } from '../../link/ports/index.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import {
   type LogAnswer,
@@ -15,7 +16,7 @@ import {
 
 export interface MirrorLogServiceOptions {
   /** Of a partition that this node leads. */
-  readonly open: (topicId: Uuid, partition: number) => Promise<MirrorLog>
+  readonly open: (topicId: Uuid, partition: number) => Promise<NodeLog>
   /** Why the topic is no mirror that stops now, as far as this node knows; undefined = it is, and its log is still a mirror's. */
   readonly endingProblem: (topicId: Uuid) => string | undefined
 }
@@ -60,7 +61,7 @@ export class MirrorLogService {
 }
 
 /** What else is to be told than the state. */
-async function done(log: MirrorLog, operation: LogOperation): Promise<Omit<LogAnswer, 'state'>> {
+async function done(log: NodeLog, operation: LogOperation): Promise<Omit<LogAnswer, 'state'>> {
   switch (operation.kind) {
     case 'state':
       return {}
@@ -80,7 +81,7 @@ async function done(log: MirrorLog, operation: LogOperation): Promise<Omit<LogAn
     case 'retention':
       return { bytesAtRisk: await log.retentionBytesAtRisk(operation.limits ?? NO_LIMITS) }
     case 'settle':
-      await log.raiseLogStart(0)
+      await log.settle()
       return {}
     case 'flush':
       await log.flush()
@@ -102,7 +103,7 @@ async function done(log: MirrorLog, operation: LogOperation): Promise<Omit<LogAn
   }
 }
 
-function producersOf(log: MirrorLog): Pick<LogAnswer, 'producers'> {
+function producersOf(log: NodeLog): Pick<LogAnswer, 'producers'> {
   const open = log.openTransactions().map(toldTransaction)
   return { producers: { idMax: String(log.producerIdMax()), ids: log.producerIds().map(String), open, canReset: true } }
 }

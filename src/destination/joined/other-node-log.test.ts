@@ -36,8 +36,7 @@ function scene() {
     },
   })
   const call: NodeLogs['call'] = (node, request) => logs.call(node, request)
-  const open = (leaderEpoch = 5) =>
-    OtherNodeLog.open({ topicId, partition: 0, name: 'orders-0', leader: 1002, leaderEpoch, call })
+  const open = (leaderEpoch = 5) => OtherNodeLog.open({ topicId, partition: 0, leader: 1002, leaderEpoch, call })
   return { partition, state, open, sent }
 }
 
@@ -60,7 +59,7 @@ test('it is looked at and read as if it were here', async () => {
   partition.bytesAtRisk = 17
   strictEqual(await log.retentionBytesAtRisk({ retentionMs: 1000, retentionBytes: -1 }), 17)
   strictEqual(await log.retentionBytesAtRisk({ retentionMs: -1, retentionBytes: -1 }), 0)
-  strictEqual((await log.raiseLogStart(0)).logStartOffset, 0)
+  strictEqual((await log.settle()).logStartOffset, 0)
 })
 
 test('another leader epoch, and another leader, change nothing', async () => {
@@ -91,13 +90,6 @@ test('it is ended only where its node knows that the mirror stops, and twice is 
   deepStrictEqual([log.state().logEndOffset, log.openTransactions()], [3, []])
   deepStrictEqual(await log.abortOpenTransactions(), [])
   strictEqual((await log.startAt(2)).logEndOffset, 3)
-})
-
-test('nothing is mirrored into it, and it is not cut', async () => {
-  const log = await scene().open()
-  await rejects(log.append(), /node 1002 leads orders-0/)
-  await rejects(log.truncateTo(), MirrorLogConflict)
-  await rejects(log.raiseLogStart(3), MirrorLogConflict)
 })
 
 test('what is asked in one turn goes together, and fails together where the node does not answer', async () => {

@@ -1,7 +1,8 @@
 /** The log of a mirror partition that another Lockstep node leads: looked at, read and ended there. Opened by the joined destination for the link coordinator; nothing is mirrored into it from here. */
+
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
+import type { MirrorLogState, NodeLog, OpenTransaction } from '../../link/ports/index.ts'
 import {
   heardTransaction,
   type LogAnswer,
@@ -13,23 +14,22 @@ import {
 export interface OtherNodeLogOptions {
   readonly topicId: Uuid
   readonly partition: number
-  /** For people. */
-  readonly name: string
   readonly leader: number
   readonly leaderEpoch: number
   /** Rejects with MirrorLogConflict where the partition has moved, and where the node does not answer. */
   readonly call: (nodeId: number, request: LogRequest) => Promise<LogAnswer>
 }
 
-export class OtherNodeLog implements MirrorLog {
-  readonly capabilities: MirrorLog['capabilities']
+export class OtherNodeLog implements NodeLog {
+  readonly ledBy = 'node'
+  readonly canResetProducers: boolean
   readonly #o: OtherNodeLogOptions
   #state: MirrorLogState
   #producers: ToldProducers
 
   private constructor(options: OtherNodeLogOptions, { state, producers }: LogAnswer) {
     this.#o = options
-    this.capabilities = { truncate: false, startAnywhere: true, resetProducers: producers?.canReset === true }
+    this.canResetProducers = producers?.canReset === true
     this.#state = state
     this.#producers = producers ?? { idMax: '-1', ids: [], open: [] }
   }
@@ -52,21 +52,12 @@ export class OtherNodeLog implements MirrorLog {
     await this.#ask({ kind: 'reclaim' })
   }
 
-  append(): Promise<MirrorLogState> {
-    return this.#refuse()
-  }
-
   async startAt(offset: number): Promise<MirrorLogState> {
     return (await this.#ask({ kind: 'start-at', offset })).state
   }
 
-  /** The log start is raised by the node that mirrors it. */
-  async raiseLogStart(offset: number): Promise<MirrorLogState> {
-    return offset > 0 ? await this.#refuse() : (await this.#ask({ kind: 'settle' })).state
-  }
-
-  truncateTo(): Promise<MirrorLogState> {
-    return this.#refuse()
+  async settle(): Promise<MirrorLogState> {
+    return (await this.#ask({ kind: 'settle' })).state
   }
 
   openTransactions(): readonly OpenTransaction[] {
@@ -117,10 +108,5 @@ export class OtherNodeLog implements MirrorLog {
     this.#state = answer.state
     this.#producers = answer.producers ?? this.#producers
     return answer
-  }
-
-  #refuse(): Promise<never> {
-    const { leader, name } = this.#o
-    return Promise.reject(new MirrorLogConflict(`node ${leader} leads ${name}`))
   }
 }

@@ -20,7 +20,7 @@ import {
 import type { CrashingProcess } from './crashing-process.ts'
 import { FakeFence } from './fake-fence.ts'
 import { type FakeGroups, fakeShareGroups, readOffsets, writeOffsets } from './fake-groups.ts'
-import { FakeMirrorLog, FakePartition } from './fake-mirror-log.ts'
+import { FakeMirrorLog, FakePartition, ledByKafka } from './fake-mirror-log.ts'
 
 interface FakeTopic extends DestinationTopic {
   partitions: number
@@ -159,13 +159,16 @@ export class FakeCluster {
         return () => this.#listeners.delete(listener)
       },
       leads: () => true,
-      openLedLog: (topicId, partition) => this.#openLog(process, topicId, partition),
-      openMirrorLog: async (topicId, partition) => {
+      openMirrorLog: (topicId, partition) => this.#openLog(process, topicId, partition),
+      openNodeLog: async (topicId, partition) => {
         const name = this.topics.get(topicId)?.name ?? ''
         if (this.unreachable.has(name)) throw new Error(`the node that leads ${name}-${partition} does not answer`)
         return await this.#openLog(process, topicId, partition)
       },
-      openEndingLog: (topicId, partition) => this.#openLog(process, topicId, partition),
+      openLog: async (topicId, partition) => {
+        const log = await this.#openLog(process, topicId, partition)
+        return this.topics.get(topicId)?.logs[partition]?.isLedByKafka ? ledByKafka(log) : log
+      },
       acls: () => this.acls,
       createAcls: acls =>
         process.effect('create ACLs', () =>

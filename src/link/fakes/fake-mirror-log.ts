@@ -2,10 +2,11 @@
 
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import { type BatchHeader, isControl, isTransactional, readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import { batchesIn, bytesOfBatch } from '../../protocol/batches/batch-iteration.ts'
+import { batchesIn, bytesOfBatch, completeBytes } from '../../protocol/batches/batch-iteration.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
+import type { KafkaLog } from '../ports/index.ts'
 import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 
@@ -72,12 +73,12 @@ export class FakePartition {
 }
 
 export class FakeMirrorLog implements MirrorLog {
-  readonly capabilities: MirrorLog['capabilities']
+  readonly ledBy = 'node'
+  readonly canResetProducers = true
   readonly #partition: FakePartition
   readonly #process: CrashingProcess
 
   constructor(partition: FakePartition, process: CrashingProcess) {
-    this.capabilities = { truncate: true, startAnywhere: true, resetProducers: !partition.isLedByKafka }
     this.#partition = partition
     this.#process = process
   }
@@ -100,11 +101,16 @@ export class FakeMirrorLog implements MirrorLog {
     this.#partition.foreignFrom = undefined
   }
 
-  append(batches: Buffer, { expectedEndOffset }: { expectedEndOffset: number }): Promise<MirrorLogState> {
+  append(
+    batches: Buffer,
+    { expectedEndOffset, leaderEpoch }: Parameters<MirrorLog['append']>[1],
+  ): Promise<MirrorLogState> {
     return this.#process.effect('append', () => {
       const partition = this.#partition
       if (expectedEndOffset !== partition.logEndOffset)
         throw new MirrorLogConflict(`the log ends at ${partition.logEndOffset}, not ${expectedEndOffset}`)
+      if (leaderEpoch !== undefined && leaderEpoch !== partition.leaderEpoch)
+        throw new MirrorLogConflict(`the leader epoch is ${partition.leaderEpoch}, not ${leaderEpoch}`)
       partition.append(batches)
       return this.state()
     })
@@ -121,6 +127,10 @@ export class FakeMirrorLog implements MirrorLog {
       partition.flushedOffset = offset
       return this.state()
     })
+  }
+
+  settle(): Promise<MirrorLogState> {
+    return this.raiseLogStart(0)
   }
 
   raiseLogStart(offset: number): Promise<MirrorLogState> {
@@ -167,9 +177,10 @@ export class FakeMirrorLog implements MirrorLog {
     return this.#partition.cleanedOffset
   }
 
-  async readBatches({ offset }: { offset: number; maxBytes: number }): Promise<Buffer> {
+  async readBatches({ offset, maxBytes }: { offset: number; maxBytes: number }): Promise<Buffer> {
     const wanted = this.#partition.batches.filter(batch => batch.header.lastOffset >= offset)
-    return Buffer.concat(wanted.map(batch => batch.bytes))
+    const all = Buffer.concat(wanted.map(batch => batch.bytes))
+    return all.subarray(0, completeBytes(all.subarray(0, maxBytes)) || wanted[0]?.bytes.length)
   }
 
   producerIdMax(): bigint {
@@ -199,5 +210,19 @@ export class FakeMirrorLog implements MirrorLog {
     return this.#process.effect('flush', () => {
       this.#partition.flushedOffset = this.#partition.logEndOffset
     })
+  }
+}
+
+export function ledByKafka(log: MirrorLog): KafkaLog {
+  return {
+    ledBy: 'kafka',
+    readBatches: range => log.readBatches(range),
+    state: () => log.state(),
+    refresh: () => log.refresh(),
+    compactedTo: () => log.compactedTo(),
+    openTransactions: () => log.openTransactions(),
+    producerIdMax: () => log.producerIdMax(),
+    producerIds: () => log.producerIds(),
+    abortOpenTransactions: () => log.abortOpenTransactions(),
   }
 }

@@ -4,7 +4,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { WriteFence } from './fence-ports.ts'
 import type { DestinationGroups } from './group-ports.ts'
-import type { MirrorLog } from './logs.ts'
+import type { KafkaLog, MirrorLog, NodeLog } from './logs.ts'
 import type { AbortedTransactions } from './transaction-ports.ts'
 
 export interface DestinationTopic {
@@ -48,12 +48,12 @@ export interface Destination extends DestinationGroups {
   onTopicsChanged(listener: () => void): () => void
   /** Does this node lead the partition? Then it is mirrored here. Answers from memory; changes are told by `onTopicsChanged`. */
   leads(topicId: Uuid, partition: number): boolean
-  /** The log of a partition that this node leads, to be mirrored into; rejects while it does not. */
-  openLedLog(topicId: Uuid, partition: number): Promise<MirrorLog>
-  /** The log of a mirror partition, on whichever node mirrors it; rejects while it cannot be reached. */
+  /** Rejects unless this node leads the partition. */
   openMirrorLog(topicId: Uuid, partition: number): Promise<MirrorLog>
-  /** The log of any partition wherever it is led, to be looked at, or ended as a mirror's; nothing can be mirrored into it. */
-  openEndingLog(topicId: Uuid, partition: number): Promise<MirrorLog>
+  /** Rejects unless a reachable Lockstep node leads the partition. */
+  openNodeLog(topicId: Uuid, partition: number): Promise<NodeLog>
+  /** Rejects unless the partition has a reachable leader. */
+  openLog(topicId: Uuid, partition: number): Promise<NodeLog | KafkaLog>
   /** True if a producer of this cluster may have this id, or may get it despite `raiseProducerIds`. */
   mayUseProducerId(producerId: bigint): boolean
   /** The producers for which the partition's in-sync Kafka replicas have state. */

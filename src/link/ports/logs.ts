@@ -2,13 +2,6 @@
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { OpenTransaction } from './transaction-ports.ts'
 
-/** What a destination's log can do; a destination of another kind may lack some of it. */
-export interface MirrorLogCapabilities {
-  readonly truncate: boolean
-  readonly startAnywhere: boolean
-  readonly resetProducers: boolean
-}
-
 export interface MirrorLogState {
   readonly logStartOffset: number
   readonly logEndOffset: number
@@ -39,49 +32,61 @@ export class MirrorLogConflict extends Error {
   }
 }
 
-/** One mirror partition's log at the destination. */
-export interface MirrorLog {
-  readonly capabilities: MirrorLogCapabilities
-  /** Of a log that another node leads: as its last answer said. */
+/** The log of any partition. If another broker leads it, the synchronous methods return its last response. */
+export interface ReadableLog {
   state(): MirrorLogState
-  /** As it is now, wherever it is led; `state` says so from then on. */
+  /** Requests the current state from the leader. */
   refresh(): Promise<MirrorLogState>
-  /**
-   * To be called before the log is used, whenever this node has come to lead it: what others appended meanwhile is cut if it is no
-   * record of theirs; rejects if it is.
-   */
-  reclaim(): Promise<void>
-  /**
-   * Appends whole verified batches as they are; only the leader epoch is restamped. `expectedEndOffset` is compared with the
-   * log end, `leaderEpoch`, if given, with the present one; the first batch of an empty log may begin below it. Rejects with MirrorLogConflict. The buffer may be
-   * modified in place and must stay untouched by the caller until this settles.
-   */
-  append(batches: Buffer, options: { expectedEndOffset: number; leaderEpoch?: number }): Promise<MirrorLogState>
-  /** Makes an empty log begin at `offset`, or moves the end forward to it, leaving a hole. */
-  startAt(offset: number): Promise<MirrorLogState>
-  /** Raises the log start as far as the log allows (never above the high watermark); never lowers it. */
-  raiseLogStart(offset: number): Promise<MirrorLogState>
-  truncateTo(offset: number): Promise<MirrorLogState>
+  /** Whole batches from the one that contains `offset`: at least one, and otherwise at most `maxBytes`. */
+  readBatches(range: { offset: number; maxBytes: number }): Promise<Buffer>
+  /** The offset below which any broker may have compacted the log, or 0. This may read the log. */
+  compactedTo(): Promise<number>
   openTransactions(): readonly OpenTransaction[]
-  /** Appends an ABORT marker for every open transaction; resolves to what was aborted. */
+  /** The largest producer id in the log, or -1n. */
+  producerIdMax(): bigint
+  /** The producers for which the leader has state. */
+  producerIds(): readonly bigint[]
+}
+
+interface AbortableLog extends ReadableLog {
+  /** Appends an ABORT marker for each open transaction, and returns those transactions. */
   abortOpenTransactions(): Promise<readonly OpenTransaction[]>
+}
+
+/** A partition that a Kafka broker leads. Kafka's own APIs can read it and abort its transactions. */
+export interface KafkaLog extends AbortableLog {
+  readonly ledBy: 'kafka'
+}
+
+/** A partition that any Lockstep node leads. The link coordinator starts and stops mirrors through it. */
+export interface NodeLog extends AbortableLog {
+  readonly ledBy: 'node'
+  /** False if the leader runs release 0.1.0. */
+  readonly canResetProducers: boolean
+  /** Truncates markers that another leader has appended, and rejects if there are records. Call it before any write. */
+  reclaim(): Promise<void>
+  /** Makes an empty log begin at `offset`, or moves the log end forward to it and leaves an offset gap. */
+  startAt(offset: number): Promise<MirrorLogState>
+  /** Waits for the writes that are already queued. */
+  settle(): Promise<MirrorLogState>
+  /** Resolves when everything that was appended before the call is on disk. */
+  flush(): Promise<void>
   /** Appends a reset marker for each of these producers, so that all replicas drop its epoch and sequence numbers. */
   resetProducers(producerIds: readonly bigint[]): Promise<void>
-  /** The last batch, for comparison with the source. */
   lastBatch(): Promise<{ baseOffset: number; lastOffset: number; crc: number } | undefined>
-  /**
-   * Below it, records may have been removed because a later one of their key was there, by whichever broker; 0 = nothing was. May
-   * read the log.
-   */
-  compactedTo(): Promise<number>
-  /** Raw batches for verify. */
-  readBatches(range: { offset: number; maxBytes: number }): Promise<Buffer>
-  /** Largest producer id in the log; -1n if none. */
-  producerIdMax(): bigint
-  /** Producers that would be taken for those of this cluster if they had the same ids. */
-  producerIds(): readonly bigint[]
-  /** How many bytes retention within these limits would delete now, if nothing kept it from the log. */
+  /** The bytes that retention with these limits would delete now. */
   retentionBytesAtRisk(limits: RetentionLimits): Promise<number>
-  /** Resolves when everything appended before the call is on disk. */
-  flush(): Promise<void>
+}
+
+/** A partition that this node leads. The data path writes to it. */
+export interface MirrorLog extends NodeLog {
+  /**
+   * Appends verified batches and changes only their leader epoch, in place: the caller must not touch the buffer until
+   * this settles. Rejects with MirrorLogConflict unless the log has the expected end offset and leader epoch. The first
+   * batch of an empty log may begin below that offset.
+   */
+  append(batches: Buffer, options: { expectedEndOffset: number; leaderEpoch?: number }): Promise<MirrorLogState>
+  /** Raises the log start offset, at most to the high watermark. */
+  raiseLogStart(offset: number): Promise<MirrorLogState>
+  truncateTo(offset: number): Promise<MirrorLogState>
 }

@@ -70,7 +70,7 @@ function nodeCallService(
 ): NodeCallService {
   const terms = new CoordinatorTerms(() => topicByName(controller.image, stateTopicName)?.partitions[0])
   const logs = new MirrorLogService({
-    open: (topicId, partition) => destination.openLedLog(topicId, partition),
+    open: (topicId, partition) => destination.openMirrorLog(topicId, partition),
     endingProblem: topicId => engine.nodeService.endingProblem(topicId),
   })
   return new NodeCallService({ terms, engine: engine.nodeService, logs })

@@ -9,8 +9,8 @@ import { openToAll, quorumConnections } from '../../../src/controller/joined/quo
 import { systemClock } from '../../../src/core/clock.ts'
 import { silentLogger } from '../../../src/core/logger.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
-import { KafkaBrokerLog } from '../../../src/destination/joined/kafka-broker-log.ts'
 import { JoinedFence } from '../../../src/destination/joined/joined-fence.ts'
+import { KafkaBrokerLog } from '../../../src/destination/joined/kafka-broker-log.ts'
 import { lockstepEndpoint } from '../../../src/metadata/lockstep-nodes.ts'
 import { topicByName } from '../../../src/metadata/metadata-image.ts'
 import { ClusterConnections } from '../../../src/node/joined/cluster-connections.ts'
@@ -173,7 +173,7 @@ test('a transaction that is open in a log which a broker leads is aborted throug
     ok(partition)
     return partition
   }, patience)
-  const of = { topic: 'plain', partition: 0, placed, brokerClient: other.brokerClient }
+  const of = { topic: 'plain', partition: 0, placed, client: other.brokerClient }
   const log = await eventually(async () => {
     const opened = await KafkaBrokerLog.open(of)
     strictEqual(opened.openTransactions().length, 1)

@@ -1,4 +1,5 @@
 /** Reads a mirror partition and its source batch by batch, for the searches for lost markers and lost tombstones. */
+import type { MirrorLog } from '../../ports/index.ts'
 import { setImmediate as yieldThread } from 'node:timers/promises'
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
@@ -8,6 +9,7 @@ import type { ReadBatch } from '../partition/batch-reader.ts'
 import { askBounds, type BothCopies } from '../partition/compare-batches.ts'
 
 export interface AuditedCopies extends BothCopies {
+  readonly log: MirrorLog
   readonly source: SourceCluster
 }
 

@@ -1,15 +1,16 @@
 /** Is one batch of a mirror the same at its source? CRCs first; record by record where either was compacted. Used for resume and truncation. */
+
 import { type BatchHeader, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
-import type { MirrorLog, SourceCluster } from '../../ports/index.ts'
+import type { ReadableLog, SourceCluster } from '../../ports/index.ts'
 
 /** The two copies of one partition. */
 export interface BothCopies {
   readonly source: Pick<SourceCluster, 'readBatches' | 'listOffsets' | 'endOfEpoch'>
   readonly sourceTopic: string
   readonly partition: number
-  readonly log: MirrorLog
+  readonly log: ReadableLog
   readonly signal?: AbortSignal | undefined
 }
 
@@ -104,7 +105,7 @@ const isSameRecord = (a: DecodedRecord, b: DecodedRecord): boolean =>
   a.timestamp === b.timestamp && isSameBytes(a.key, b.key) && isSameBytes(a.value, b.value)
 
 /** The last batch of the mirror that begins below `offset`; undefined = none. */
-export async function lastBatchBelow(log: MirrorLog, offset: number): Promise<BatchHeader | undefined> {
+export async function lastBatchBelow(log: ReadableLog, offset: number): Promise<BatchHeader | undefined> {
   const { logStartOffset } = log.state()
   let found: BatchHeader | undefined
   // Holes: further and further back until something is found, then forward to the last one.
@@ -123,7 +124,7 @@ export async function lastBatchBelow(log: MirrorLog, offset: number): Promise<Ba
 }
 
 /** The batch of the mirror that holds this offset, or else the next one. */
-export async function firstBatchFrom(log: MirrorLog, offset: number): Promise<BatchHeader | undefined> {
+export async function firstBatchFrom(log: ReadableLog, offset: number): Promise<BatchHeader | undefined> {
   if (offset >= log.state().logEndOffset) return undefined
   const bytes = await log.readBatches({ offset, maxBytes: 1 })
   return batchesIn(bytes).next().value ?? undefined

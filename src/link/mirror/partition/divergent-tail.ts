@@ -1,13 +1,14 @@
 /** What a restore cuts off one partition: counted when it is decided, exported before it goes. Called by plan-restore and cut-tails. */
+
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn, completeBytes } from '../../../protocol/batches/batch-iteration.ts'
-import type { MirrorLog } from '../../ports/index.ts'
+import type { ReadableLog } from '../../ports/index.ts'
 
 /** Read at a time. */
 const readBytes = 1024 * 1024
 
 /** Whole batches from `offset` up to the log's end. */
-export async function* tailFrom(log: MirrorLog, offset: number): AsyncGenerator<Buffer> {
+export async function* tailFrom(log: ReadableLog, offset: number): AsyncGenerator<Buffer> {
   for (let next = offset; next < log.state().logEndOffset; ) {
     const bytes = await log.readBatches({ offset: next, maxBytes: readBytes })
     const whole = bytes.subarray(0, completeBytes(bytes))
@@ -20,7 +21,7 @@ export async function* tailFrom(log: MirrorLog, offset: number): AsyncGenerator<
 }
 
 /** Records of clients; markers of transactions are none. */
-export async function countRecords(log: MirrorLog, offset: number): Promise<number> {
+export async function countRecords(log: ReadableLog, offset: number): Promise<number> {
   let records = 0
   for await (const bytes of tailFrom(log, offset))
     for (const batch of batchesIn(bytes)) if (!isControl(batch)) records += batch.recordCount

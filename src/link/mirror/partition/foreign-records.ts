@@ -1,6 +1,7 @@
 /** Finds the records that clients wrote to a mirror while a Kafka broker led it. Used by resume, restore and failover. */
+
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import type { MirrorLog } from '../../ports/index.ts'
+import type { ReadableLog } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
@@ -15,7 +16,7 @@ export const isBeingRepaired = ({ state, history }: MirrorRecord): boolean =>
 export async function firstForeignOffset(
   desired: DesiredState,
   { topicId, sourceClusterId }: MirrorRecord,
-  { partition, log }: { readonly partition: number; readonly log: MirrorLog },
+  { partition, log }: { readonly partition: number; readonly log: ReadableLog },
 ): Promise<number | undefined> {
   let { logStartOffset: low, logEndOffset: high } = log.state()
   const lastMirroredEpoch = Math.max(-1, ...desired.ledEpochs(topicId, partition, sourceClusterId))

@@ -2,15 +2,16 @@
  * What is done to a mirror's log when its source lost data: retention overtook the mirror, or the source was truncated. The
  * report is durable first, so that nothing is lost silently; a crash in between leads here again. Called by the mirror partition.
  */
+
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import type { MirrorLogState } from '../../ports/index.ts'
+import type { MirrorLog, MirrorLogState } from '../../ports/index.ts'
 import type { BothCopies } from './compare-batches.ts'
 import type { EpochLedger } from './epoch-ledger.ts'
 import { findPartingPoint } from './parting-point.ts'
 import type { IncidentKind } from './partition-figures.ts'
 
 export interface RepairParts {
-  readonly copies: BothCopies
+  readonly copies: BothCopies & { readonly log: MirrorLog }
   readonly ledger: EpochLedger
   /** Counted and kept in the history. Resolves when that is durable. */
   readonly report: (kind: IncidentKind, message: string) => Promise<void>

@@ -1,7 +1,8 @@
 /** Where a mirror partition ends when it stops; recorded by stop-mirror and by the decision of a promote. */
+
 import type { Clock } from '../../../core/clock.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
-import type { Destination, MirrorLog } from '../../ports/index.ts'
+import type { Destination, ReadableLog } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import { rangesBelow } from './epoch-ledger.ts'
@@ -24,7 +25,7 @@ export function stopPointOf(
   record: MirrorRecord,
   of: {
     readonly partition: number
-    readonly log: MirrorLog
+    readonly log: ReadableLog
     readonly foreignOffset?: number | undefined
     /** What its leader knows of the source; undefined = nobody knows. */
     readonly report: PartitionReport | undefined

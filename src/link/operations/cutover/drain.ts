@@ -93,7 +93,7 @@ async function detectBypass(
   for (const { sourceTopic, topicId } of mirrors)
     for (const [partition, offset] of blocked.get(sourceTopic)?.entries() ?? []) {
       if (ends.get(sourceTopic)?.[partition] === offset) continue
-      const log = await destination.openMirrorLog(topicId, partition)
+      const log = await destination.openNodeLog(topicId, partition)
       if (log.state().logEndOffset <= offset) continue
       const batches = batchesIn(await log.readBatches({ offset, maxBytes: READ_BYTES }))
       const written = [...batches].find(batch => !isControl(batch))
@@ -132,7 +132,7 @@ async function verifyTails({ mirrors, source, destination, signal }: CutoverLink
     }),
   )
   const tails = await mapBounded(byTopic.flat(), PARTITIONS_AT_ONCE, async ({ mirror, partition, earliest }) => {
-    const log = await destination.openMirrorLog(mirror.topicId, partition)
+    const log = await destination.openNodeLog(mirror.topicId, partition)
     const latest = log.state().logEndOffset
     const last = await lastBatchBelow(log, latest)
     return { mirror, partition, log, last, bounds: { earliest, latest } }

@@ -126,9 +126,9 @@ async function isUntouched(
 ): Promise<boolean> {
   if (topic.partitions !== creation.startOffsets.length) return false
   for (let partition = 0; partition < topic.partitions; partition++) {
-    const log = await context.destination.openMirrorLog(topic.topicId, partition)
+    const log = await context.destination.openNodeLog(topic.topicId, partition)
     // Whatever was on its way when the name was fenced is written by then: changes of a log run one after the other.
-    const { logEndOffset } = await log.raiseLogStart(0)
+    const { logEndOffset } = await log.settle()
     if (logEndOffset > 0) return false
   }
   return true

@@ -13,7 +13,7 @@ import { rangesBelow } from '../../mirror/partition/epoch-ledger.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { epochEndIfSupported } from '../../mirror/partition/tail-divergence.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
-import type { MirrorLog, SourceCluster, SourceTopic } from '../../ports/index.ts'
+import type { NodeLog, SourceCluster, SourceTopic } from '../../ports/index.ts'
 import { askSource, requireRunning } from '../../runtime/ask-source.ts'
 import { assertTransition } from '../../runtime/assert-transition.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -64,7 +64,7 @@ async function deletedAtSource(context: OperationContext, record: MirrorRecord):
     const question = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
     const earliest = await runtime.source.listOffsets(record.sourceTopic, partitions, question)
     const found = await mapBounded(partitions, parallel, async partition => {
-      const { logStartOffset } = (await context.destination.openMirrorLog(record.topicId, partition)).state()
+      const { logStartOffset } = (await context.destination.openNodeLog(record.topicId, partition)).state()
       return [partition, Math.max(0, (earliest.get(partition) ?? logStartOffset) - logStartOffset)] as const
     })
     return new Map(found)
@@ -96,9 +96,9 @@ async function assertUndisturbed(context: OperationContext, record: MirrorRecord
     throw refusal(`partition ${partition} has foreign records from offset ${offset} on`)
 }
 
-async function openLog(context: OperationContext, record: MirrorRecord, partition: number): Promise<MirrorLog> {
+async function openLog(context: OperationContext, record: MirrorRecord, partition: number): Promise<NodeLog> {
   try {
-    return await context.destination.openMirrorLog(record.topicId, partition)
+    return await context.destination.openNodeLog(record.topicId, partition)
   } catch (error) {
     const reason = `partition ${partition} is not available (${messageOf(error)})`
     const remedy = 'Try again when a Lockstep node leads it'

@@ -53,9 +53,9 @@ export async function decideRestore(context: OperationContext, id: MirrorId, pha
   await phase.barrier()
   await context.destination.fence.enclose(topicId)
   await mapAll([...Array(topic.partitions).keys()], async partition => {
-    const log = await context.destination.openMirrorLog(topicId, partition)
+    const log = await context.destination.openNodeLog(topicId, partition)
     // Whatever was on its way when the topic was fenced is written by then: changes of a log run one after the other.
-    await log.raiseLogStart(0)
+    await log.settle()
     await log.flush()
   })
   await phase.barrier()

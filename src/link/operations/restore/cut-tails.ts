@@ -1,8 +1,9 @@
 /** Cuts the partitions of a topic that is restored to where its counterpart parted, after their tails were exported if that was asked for. Called by continue-restore; every step may be repeated. */
+
 import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
 import { cutEverywhere } from '../../mirror/partition/cut-everywhere.ts'
 import { tailFrom } from '../../mirror/partition/divergent-tail.ts'
-import type { ExportedTail, MirrorLog, TailExports } from '../../ports/index.ts'
+import type { ExportedTail, ReadableLog, TailExports } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { Phase } from '../../state/phases.ts'
 import type { CutRecord, MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -13,12 +14,13 @@ const parallel = 4
 
 export async function cutTails(context: OperationContext, record: MirrorRecord, phase: Phase): Promise<void> {
   const truncated = await mapBounded(record.restore?.cuts ?? [], parallel, async cut => {
-    const log = await context.destination.openMirrorLog(record.topicId, cut.partition)
+    const log = await context.destination.openNodeLog(record.topicId, cut.partition)
     if (log.state().logEndOffset > cut.offset) {
+      const local = await context.destination.openMirrorLog(record.topicId, cut.partition)
       const tail = exportedTail(record, cut)
       if (tail && context.tailExports) await exportTail(context.tailExports, log, tail)
-      await log.truncateTo(cut.offset)
-      await log.flush()
+      await local.truncateTo(cut.offset)
+      await local.flush()
     }
     return { ...cut, log }
   })
@@ -39,7 +41,7 @@ function exportedTail({ mirrorTopic: topic, restore }: MirrorRecord, cut: CutRec
 }
 
 /** On disk when it resolves. */
-async function exportTail(exports: TailExports, log: MirrorLog, tail: ExportedTail): Promise<void> {
+async function exportTail(exports: TailExports, log: ReadableLog, tail: ExportedTail): Promise<void> {
   const file = await exports.create(tail)
   for await (const batches of tailFrom(log, tail.baseOffset)) await file.append(batches)
   await file.close()

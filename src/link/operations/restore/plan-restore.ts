@@ -55,7 +55,7 @@ export async function planRestore(
     const cuts = await mapBounded([...Array(topic.partitions).keys()], parallel, async partition => {
       const limit = limits.get(partition)
       if (limit === undefined) throw refuse(`the last common offset of partition ${partition} cannot be determined`)
-      const log = await context.destination.openEndingLog(topic.topicId, partition)
+      const log = await context.destination.openLog(topic.topicId, partition)
       const found = await findCutPoint(
         { source: behindBarriers(source, phase), sourceTopic: name, partition, log },
         limit,

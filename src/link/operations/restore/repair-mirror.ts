@@ -63,7 +63,7 @@ async function planRepair(context: OperationContext, id: MirrorId): Promise<Deci
       [...record.startOffsets.keys()],
       parallel,
       async (partition): Promise<CutRecord[]> => {
-        const log = await destination.openEndingLog(topicId, partition).catch(error => {
+        const log = await destination.openLog(topicId, partition).catch(error => {
           throw refusal(id, `partition ${partition} is not available (${messageOf(error)}). Try again`)
         })
         const limit = await firstForeignOffset(desired, record, { partition, log })

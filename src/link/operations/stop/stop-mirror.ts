@@ -103,7 +103,9 @@ async function prepareHandOver(
   const all = [...startOffsets.keys()]
   const logs = await takeOverLogs(context, context.changes.current(id))
   // A partition may never have been fetched, for example because its link was paused.
-  await mapAll(logs, ({ log, partition }) => beginLog(log, startOffsets[partition] ?? 0))
+  await mapAll(logs, async ({ log, partition }) => {
+    if (log.ledBy === 'node') await beginLog(log, startOffsets[partition] ?? 0)
+  })
   await makeDurable(context, logs, phase)
 
   await phase.begin('record stop points')
@@ -172,7 +174,7 @@ async function makeDurable(
 ): Promise<void> {
   await phase.barrier()
   await mapAll(logs, async opened => {
-    await opened.log.flush()
+    if (opened.log.ledBy === 'node') await opened.log.flush()
     await replicated(context, opened, phase)
   })
 }
@@ -188,7 +190,7 @@ export async function retentionAtRisk(
   const limits = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
   try {
     const bytes = await mapAll([...startOffsets.keys()], async partition => {
-      const log = await destination.openMirrorLog(topicId, partition)
+      const log = await destination.openNodeLog(topicId, partition)
       return await log.retentionBytesAtRisk(limits)
     })
     return { retentionBytesAtRisk: bytes.reduce((sum, one) => sum + one, 0) }
@@ -207,7 +209,7 @@ export function openEndingLogs({ destination, desired }: OperationContext, recor
   const partitions = [...startOffsets.keys()].filter(partition => !destination.fence.isTakenAway(topicId, partition))
   const disturbed = new Set(disturbedPartitions(record))
   return mapAll(partitions, async partition => {
-    const opened = { partition, log: await destination.openEndingLog(topicId, partition) }
+    const opened = { partition, log: await destination.openLog(topicId, partition) }
     if (!disturbed.has(partition)) return opened
     // A failed read must not block a failover. The stop offset is then too high, which a restore detects by CRC.
     return { ...opened, foreignOffset: await firstForeignOffset(desired, record, opened).catch(() => undefined) }

@@ -1,7 +1,8 @@
 /** Verifies one partition of a mirror: finds out what both ends have, reads them, and says what could not be compared. Run by a verification. */
+
 import { messageOf } from '../../../core/errors.ts'
 import { OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
-import type { Destination, MirrorLog } from '../../ports/index.ts'
+import type { Destination, ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { End } from './cleaned-keys.ts'
 import type { Difference } from './compare-batch-pair.ts'
@@ -55,7 +56,7 @@ export async function verifyPartition(
 class PartitionVerification {
   readonly #mirror: VerifiedMirror
   readonly #asked: AskedRange
-  #log: MirrorLog | undefined
+  #log: ReadableLog | undefined
 
   constructor(mirror: VerifiedMirror, asked: AskedRange) {
     this.#mirror = mirror
@@ -88,7 +89,7 @@ class PartitionVerification {
   }
 
   /** Equal batches do not help a read_committed consumer that waits for a marker which will never be fetched. */
-  async #unendedTransaction(log: MirrorLog): Promise<Difference | undefined> {
+  async #unendedTransaction(log: ReadableLog): Promise<Difference | undefined> {
     const { partition, from = 0, to = Number.POSITIVE_INFINITY } = this.#asked
     const { sourceTopic, stopPoints } = this.#record()
     if (stopPoints.length > 0 || log.openTransactions().length === 0) return undefined
@@ -107,9 +108,9 @@ class PartitionVerification {
     return { offset: unended.firstOffset, message }
   }
 
-  async #openLog(): Promise<MirrorLog> {
+  async #openLog(): Promise<ReadableLog> {
     const { destination } = this.#mirror
-    this.#log ??= await destination.openEndingLog(this.#record().topicId, this.#asked.partition)
+    this.#log ??= await destination.openLog(this.#record().topicId, this.#asked.partition)
     return this.#log
   }
 
@@ -177,7 +178,7 @@ class PartitionVerification {
     return { read: offset => this.#orGone(offset, () => read(offset), 'source') }
   }
 
-  #mirrorEnd(log: MirrorLog): ReadableEnd {
+  #mirrorEnd(log: ReadableLog): ReadableEnd {
     const read = async (offset: number): Promise<Buffer> =>
       offset >= log.state().logEndOffset ? Buffer.alloc(0) : await log.readBatches({ offset, maxBytes: chunkBytes })
     return { read: offset => this.#orGone(offset, () => read(offset), 'mirror') }

@@ -83,9 +83,7 @@ export async function logsOf(
   const failed = new Map<string, TaskError>()
   // Lockstep nodes lead a mirror, but any broker can lead an ordinary topic.
   const open = (topicId: SyncedTopic['topicId'], partition: number) =>
-    topicType === 'LOCAL_MIRROR'
-      ? destination.openMirrorLog(topicId, partition)
-      : destination.openEndingLog(topicId, partition)
+    topicType === 'LOCAL_MIRROR' ? destination.openNodeLog(topicId, partition) : destination.openLog(topicId, partition)
   await Promise.all(
     topics.map(async topic => {
       const partitions = new Set(usedOf(topic)?.map(({ partition }) => partition))

@@ -1,14 +1,15 @@
 /** One look at a mirror and its source: is anything missing? Promotes decide by it, previews show it. */
+
 import { mapAll } from '../../../core/bounded-work.ts'
 import { minIsrProblem } from '../../mirror/partition/min-isr.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
-import type { Destination, MirrorLog, SourceCluster, SourceTransaction } from '../../ports/index.ts'
+import type { Destination, NodeLog, SourceCluster, SourceTransaction } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 export interface MirrorLook {
   readonly record: MirrorRecord
   /** Index = partition. */
-  readonly logs: readonly MirrorLog[]
+  readonly logs: readonly NodeLog[]
   /** At the source, by partition. */
   readonly highWatermarks: ReadonlyMap<number, number>
   /** What each partition waits for; undefined = it has everything, and no transaction is open. Index = partition. */
@@ -30,7 +31,7 @@ export async function lookAtMirror(
   const [highWatermarks, lastStable] = await Promise.all([ask('read_uncommitted'), ask('read_committed')])
   // Questions go by the topic's name: what was answered is about this mirror if the topic is the same one afterwards, too.
   const [topic] = await source.describeTopics([sourceTopic], signal)
-  const logs = await mapAll(partitions, partition => destination.openMirrorLog(topicId, partition))
+  const logs = await mapAll(partitions, partition => destination.openNodeLog(topicId, partition))
   if (topic && !isSameTopicId(topic.topicId, record.sourceTopicId))
     return {
       record,
@@ -71,7 +72,7 @@ const whose = ({ transactionalId, producerId }: SourceTransaction): string =>
   transactionalId === undefined ? `producer ${producerId}` : `transactional id '${transactionalId}'`
 
 function waitingFor(
-  log: MirrorLog,
+  log: NodeLog,
   there: { highWatermark: number; lastStable: number; transaction: string | undefined },
 ): string | undefined {
   const { logEndOffset, highWatermark } = log.state()

@@ -1,5 +1,5 @@
 /** Where the source epochs of a partition begin that becomes a mirror with what is in it. Called by restores, behind the cut, and by the old source of a reverse. */
-import type { MirrorLog } from '../../ports/index.ts'
+import type { ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { sourceEpochsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
@@ -12,7 +12,7 @@ import type { EngineParts } from '../engine-parts.ts'
 export async function beginSourceEpochs(
   { desired, journal, destination }: Pick<EngineParts, 'desired' | 'journal' | 'destination'>,
   { topicId, sourceClusterId }: MirrorRecord,
-  of: { readonly partition: number; readonly log: MirrorLog; readonly sourceEpoch: number | undefined },
+  of: { readonly partition: number; readonly log: ReadableLog; readonly sourceEpoch: number | undefined },
 ): Promise<void> {
   const { partition, log, sourceEpoch } = of
   const { logStartOffset, lastEpoch } = await log.refresh()

@@ -1,7 +1,7 @@
 /** The old source of a reverse stops being written: its open transactions end or are aborted, and then it is known where it ends. Called by its walk. */
 
 import { mapAll } from '../../../core/bounded-work.ts'
-import type { MirrorLog } from '../../ports/index.ts'
+import type { NodeLog } from '../../ports/index.ts'
 import type { MirrorRecord, ReversalRecord } from '../../state/records/mirror-record.ts'
 import { noteReversal, openLogs, type SourceSideParts, tell, topicOf } from './reversal-parts.ts'
 
@@ -14,7 +14,7 @@ export async function closeSource(
   const id = topicOf(record)
   const logs = await openLogs(parts, record)
   // Changes of a log run one after the other: what was let in before the topic was refused is written by then, and can be seen.
-  const settled = () => mapAll(logs, log => log.raiseLogStart(0))
+  const settled = () => mapAll(logs, log => log.settle())
   if (!reversal.closed) {
     await settled()
     const waitsFor = await transactionsToEnd(parts, record, { reversal, logs })
@@ -40,7 +40,7 @@ export async function closeSource(
 async function transactionsToEnd(
   parts: SourceSideParts,
   record: MirrorRecord,
-  { reversal, logs }: { readonly reversal: ReversalRecord; readonly logs: readonly MirrorLog[] },
+  { reversal, logs }: { readonly reversal: ReversalRecord; readonly logs: readonly NodeLog[] },
 ): Promise<string | undefined> {
   const { destination, clock, logger, reverseTransactionWaitMs } = parts
   const open = logs.flatMap(log => log.openTransactions()).length

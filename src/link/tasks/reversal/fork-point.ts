@@ -17,7 +17,7 @@ export async function keepAsStopped(
   const { changes, clock, destination } = parts
   const id = topicOf(record)
   const logs = await mapAll([...record.startOffsets.keys()], partition =>
-    destination.openEndingLog(record.topicId, partition),
+    destination.openLog(record.topicId, partition),
   )
   const timeMs = clock.nowMs()
   const stopPoints = logs.map((log, partition): StopPointRecord => {

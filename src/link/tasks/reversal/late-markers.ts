@@ -3,9 +3,10 @@
  * have no records there. Before the mirror takes over they belong to what it gets, after that they go. Called by the source's walk.
  */
 
+import type { Uuid } from '../../../core/uuid.ts'
 import { cutEverywhere } from '../../mirror/partition/cut-everywhere.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
-import type { MirrorLog } from '../../ports/index.ts'
+import type { ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { noteReversal, openLogs, type ReversalParts, topicOf } from './reversal-parts.ts'
 
@@ -26,7 +27,7 @@ export async function sealAgain(parts: ReversalParts, record: MirrorRecord): Pro
 /** Does the log end where the mirror took over? Markers behind that are cut, records never are. */
 export async function endsAt(
   parts: ReversalParts,
-  { partition, log }: { readonly partition: number; readonly log: MirrorLog },
+  { topicId, partition, log }: { readonly topicId: Uuid; readonly partition: number; readonly log: ReadableLog },
   stopOffset: number,
 ): Promise<boolean> {
   const { logEndOffset } = log.state()
@@ -38,8 +39,9 @@ export async function endsAt(
     stopOffset,
     logEndOffset,
   })
-  await log.truncateTo(stopOffset)
-  await log.flush()
+  const local = await parts.destination.openMirrorLog(topicId, partition)
+  await local.truncateTo(stopOffset)
+  await local.flush()
   await cutEverywhere(parts.clock, partition, log)
   parts.incidents.count('fork')
   return true

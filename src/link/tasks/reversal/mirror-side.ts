@@ -4,7 +4,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
-import type { MirrorLog } from '../../ports/index.ts'
+import type { ReadableLog } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isUnitId, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
@@ -71,13 +71,13 @@ export async function cancelWithdrawn(
   })
 }
 
-const firstBehind = (logs: readonly MirrorLog[], sealedOffsets: readonly number[]): number =>
+const firstBehind = (logs: readonly ReadableLog[], sealedOffsets: readonly number[]): number =>
   logs.findIndex((log, partition) => log.state().logEndOffset !== sealedOffsets[partition])
 
 /** Are the sources of these still closed where their logs end? To be asked right before it is decided that they are taken over from. */
 export function confirmsReversal(
   contents: StatusContents | undefined,
-  looks: readonly { readonly record: MirrorRecord; readonly logs: readonly MirrorLog[] }[],
+  looks: readonly { readonly record: MirrorRecord; readonly logs: readonly ReadableLog[] }[],
 ): boolean {
   return looks.every(({ record, logs }) => {
     if (!record.reversal) return true

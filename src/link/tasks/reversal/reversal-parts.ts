@@ -2,7 +2,7 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { MirrorLog, SourceCluster } from '../../ports/index.ts'
+import type { NodeLog, SourceCluster } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import type { ReversalStatus } from '../../remote/status/status-records.ts'
 import type { Phase } from '../../state/phases.ts'
@@ -58,8 +58,8 @@ export async function isTopicThere(
 /** A clause. */
 export const ordinaryThere = 'its former mirror is a writable topic at the remote cluster'
 
-export const openLogs = (parts: Pick<EngineParts, 'destination'>, record: MirrorRecord): Promise<MirrorLog[]> =>
-  mapAll([...record.startOffsets.keys()], partition => parts.destination.openMirrorLog(record.topicId, partition))
+export const openLogs = (parts: Pick<EngineParts, 'destination'>, record: MirrorRecord): Promise<NodeLog[]> =>
+  mapAll([...record.startOffsets.keys()], partition => parts.destination.openNodeLog(record.topicId, partition))
 
 /** Durable when it resolves. */
 export async function noteReversal(

@@ -69,7 +69,7 @@ function partsOf(
     clusterId: 'ours',
     topic: () => ({ name: 'orders', topicId, partitions: 1 }),
     fence: { noReversal: undefined },
-    openEndingLog: async () => ({ state: () => ({ logEndOffset: 7 }) }),
+    openLog: async () => ({ state: () => ({ logEndOffset: 7 }) }),
   }
   const more = {
     link: sampleLink({ linkId, mode: 'BIDIRECTIONAL' }),

@@ -155,9 +155,10 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
   const logs = await openLogs(parts, record)
   const missing: number[] = []
   for (const [partition, log] of logs.entries()) {
-    await log.raiseLogStart(0)
+    await log.settle()
     const stopOffset = points.find(point => point.partition === partition)?.stopOffset
-    if (stopOffset === undefined || !(await endsAt(parts, { partition, log }, stopOffset))) missing.push(partition)
+    if (stopOffset === undefined || !(await endsAt(parts, { topicId, partition, log }, stopOffset)))
+      missing.push(partition)
   }
   if (missing.length > 0)
     return await tell(
