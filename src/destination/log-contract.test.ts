@@ -45,8 +45,8 @@ async function onOtherNode(node: TestNode) {
 
 async function overKafkaProtocol(node: TestNode) {
   const { leaderEpoch } = (await local(node)).state()
-  const send: TestNode['call'] = (api, request) => node.call(api, request, api.key === 1 ? { version: 12 } : {})
-  const client = new BrokerClient({ to: async () => ({ send, versionFor: () => 12 }) as Connection })
+  const send = async (...call: Parameters<TestNode['call']>) => ({ response: await node.call(...call), release() {} })
+  const client = new BrokerClient({ to: async () => ({ send, versionFor: () => 10 }) as unknown as Connection })
   return KafkaBrokerLog.open({ topic: 'orders', partition: 0, placed: { leader: 1, leaderEpoch }, client })
 }
 

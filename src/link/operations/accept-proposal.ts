@@ -5,8 +5,10 @@ import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { decodeStateRecord } from '../state/records/record-codec.ts'
 import type { SourceEpochsRecord } from '../state/records/source-epochs-record.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'journal' | 'changes' | 'logger'>
+
 /** Writes those records that their sender may have written; the others are left out, and it decides again. */
-export async function acceptProposal(context: OperationContext, proposal: StateProposal): Promise<void> {
+export async function acceptProposal(context: Context, proposal: StateProposal): Promise<void> {
   for (const record of proposal.records) {
     const refusal = await accept(context, proposal, record)
     if (refusal !== undefined) context.logger.warn('rejected a proposal', { sender: proposal.sender, refusal })
@@ -14,11 +16,7 @@ export async function acceptProposal(context: OperationContext, proposal: StateP
 }
 
 /** Resolves to why not. */
-async function accept(
-  context: OperationContext,
-  proposal: StateProposal,
-  record: StateRecord,
-): Promise<string | undefined> {
+async function accept(context: Context, proposal: StateProposal, record: StateRecord): Promise<string | undefined> {
   const change = decodeStateRecord(record)
   if (change.kind === 'source-epochs') {
     await context.journal.certain()
@@ -36,7 +34,7 @@ async function accept(
 }
 
 function epochsRefusal(
-  { desired }: OperationContext,
+  { desired }: Context,
   { leads, isCurrent }: StateProposal,
   { topicId, partition }: SourceEpochsRecord,
 ): string | undefined {
@@ -50,7 +48,7 @@ function epochsRefusal(
 
 /** A leader tells of failures, troubles and incidents; states change by verbs alone. */
 function mirrorRefusal(
-  { desired }: OperationContext,
+  { desired }: Context,
   { leads, isCurrent }: StateProposal,
   next: MirrorRecord,
 ): string | undefined {

@@ -14,6 +14,11 @@ import { isBecomingMirror, isFenced } from '../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { withHistory } from '../state/transition.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'destination' | 'topicConfigs' | 'incidents' | 'clock' | 'logger'
+>
+
 /** Topics looked at at the same time. */
 const parallel = 8
 /** After a failure, and between looks that nothing asked for. */
@@ -28,7 +33,7 @@ interface TouchedMirror {
 }
 
 export class FenceKeeper {
-  readonly #context: OperationContext
+  readonly #context: Context
   /** Topics to look at; a topic is in it at most once. */
   #disturbed = new Set<Uuid>()
   #running: Promise<void> | undefined
@@ -36,7 +41,7 @@ export class FenceKeeper {
   #unsubscribe: (() => void) | undefined
   #stopped = true
 
-  constructor(context: OperationContext) {
+  constructor(context: Context) {
     this.#context = context
   }
 

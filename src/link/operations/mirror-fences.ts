@@ -5,6 +5,11 @@ import type { OperationContext } from '../runtime/operation-context.ts'
 import { isBecomingMirror, isFenced } from '../state/fenced-mirror.ts'
 import { FenceKeeper } from './fence-keeper.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'destination' | 'topicConfigs' | 'incidents' | 'clock' | 'logger'
+>
+
 export type MirrorLeadership =
   /** The state has not been replayed yet, or a repair is about to truncate the log. */
   | { readonly kind: 'unknown' }
@@ -14,10 +19,10 @@ export type MirrorLeadership =
   | { readonly kind: 'mirror'; readonly ledEpochs: ReadonlySet<number>; readonly isStopping?: true }
 
 export class MirrorFences extends FenceKeeper {
-  readonly #context: OperationContext
+  readonly #context: Context
   readonly #isReplayed: () => boolean
 
-  constructor(context: OperationContext, isReplayed: () => boolean) {
+  constructor(context: Context, isReplayed: () => boolean) {
     super(context)
     this.#context = context
     this.#isReplayed = isReplayed

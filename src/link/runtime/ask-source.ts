@@ -6,7 +6,7 @@ import type { LinkRecord } from '../state/records/link-record.ts'
 import type { OperationContext } from './operation-context.ts'
 
 /** What runs for the link, with its connection. Throws COORDINATOR_NOT_AVAILABLE until it was started. */
-export function requireRunning(context: OperationContext, linkId: LinkRecord['linkId']) {
+export function requireRunning(context: Pick<OperationContext, 'desired' | 'runtime'>, linkId: LinkRecord['linkId']) {
   const runtime = context.runtime(linkId)
   const { source, status } = runtime ?? {}
   if (runtime && source && status) return { runtime, source, status }

@@ -6,7 +6,11 @@ import { transition } from '../state/transition.ts'
 import type { OperationContext } from './operation-context.ts'
 
 /** The record that would change. Throws MIRROR_NOT_FOUND or the table's refusal. */
-export function assertTransition(context: OperationContext, id: MirrorId, event: MirrorTopicEvent): MirrorRecord {
+export function assertTransition(
+  context: Pick<OperationContext, 'desired' | 'changes'>,
+  id: MirrorId,
+  event: MirrorTopicEvent,
+): MirrorRecord {
   const record = context.changes.current(id)
   const linkName = context.desired.link(id.linkId)?.name ?? id.linkId
   transition(record, { event, linkName, reason: '', timeMs: 0 })

@@ -15,6 +15,8 @@ import { localMirrors } from '../tasks/groups/synced-topics.ts'
 import type { Round } from '../tasks/merged-rounds.ts'
 import type { SyncTaskOptions } from '../tasks/sync-task.ts'
 
+type Parts = Pick<EngineParts, 'desired' | 'linkChanges' | 'destination' | 'clock'>
+
 /** What these rounds see of the link that they belong to. */
 export interface GroupSyncingLink {
   readonly linkId: Uuid
@@ -25,7 +27,7 @@ export interface GroupSyncingLink {
 }
 
 /** One round over offsets of groups in mirrors of the link. */
-export function groupOffsetsRound(parts: EngineParts, link: GroupSyncingLink, kind: GroupKind): Round {
+export function groupOffsetsRound(parts: Parts, link: GroupSyncingLink, kind: GroupKind): Round {
   return (mirrors, signal) => {
     const roundParts = { ...groupsOf(parts, link, kind), signal }
     return syncGroupOffsets(roundParts, localMirrors(roundParts, mirrors))
@@ -33,7 +35,7 @@ export function groupOffsetsRound(parts: EngineParts, link: GroupSyncingLink, ki
 }
 
 /** One round of the upkeep of synced offsets. It runs in every state of the link. */
-export function groupUpkeepRound(parts: EngineParts, link: GroupSyncingLink): SyncTaskOptions['work'] {
+export function groupUpkeepRound(parts: Parts, link: GroupSyncingLink): SyncTaskOptions['work'] {
   return async signal => {
     if (!link.configs.must('consumer.offset.sync.enable')) {
       link.groupStates.keepOnly(() => false)
@@ -48,11 +50,7 @@ export function groupUpkeepRound(parts: EngineParts, link: GroupSyncingLink): Sy
 }
 
 /** One round over offsets of groups in the peer's mirrors; nothing where the link has no peer, or is paused. */
-export function remoteMirrorsRound(
-  parts: EngineParts,
-  link: GroupSyncingLink,
-  kind: GroupKind,
-): SyncTaskOptions['work'] {
+export function remoteMirrorsRound(parts: Parts, link: GroupSyncingLink, kind: GroupKind): SyncTaskOptions['work'] {
   return async signal => {
     const record = parts.desired.link(link.linkId)
     if (record?.mode !== 'BIDIRECTIONAL' || link.configs.must('cluster.link.paused')) return []
@@ -65,7 +63,7 @@ const groupFiltersOf = (configs: LinkConfigs) =>
   parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
 
 /** What the group offset sync needs of a link, also for previews. */
-export function groupsOf(parts: EngineParts, link: Omit<GroupSyncingLink, 'status'>, kind: GroupKind) {
+export function groupsOf(parts: Parts, link: Omit<GroupSyncingLink, 'status'>, kind: GroupKind) {
   const { configs } = link
   const filters = groupFiltersOf(configs)
   return {

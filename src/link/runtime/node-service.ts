@@ -5,8 +5,10 @@ import type { FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../ap
 import type { StateLog } from '../ports/index.ts'
 import type { OperationContext } from './operation-context.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'reconcile'>
+
 export interface NodeServiceOptions {
-  readonly context: OperationContext
+  readonly context: Context
   readonly leadership: StateLog['leadership']
 }
 

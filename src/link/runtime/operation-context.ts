@@ -21,7 +21,7 @@ export const linkNameQueue = (name: string): string => `link-name/${name}`
 export const topicNameQueue = (topic: string): string => `topic/${topic}`
 
 /** Throws LINK_NOT_FOUND or STATE_RECORD_UNREADABLE. */
-export function requireLink(context: OperationContext, name: string): LinkRecord {
+export function requireLink(context: Pick<OperationContext, 'desired'>, name: string): LinkRecord {
   const link = context.desired.linkByName(name)
   if (!link) throw linkError('LINK_NOT_FOUND', { link: name })
   const problem = context.desired.problemOf(link.linkId)

@@ -333,7 +333,7 @@ test('keys that exceed the memory limit are searched in several passes', async t
   const [settings] = world.source.opened
   const topicId = world.cluster.topicNamed('orders')?.topicId
   ok(settings && topicId)
-  const log = await world.cluster.destination(world.process).openNodeLog(topicId, 0)
+  const log = await world.cluster.destination(world.process).openMirrorLog(topicId, 0)
   const scan = new LogScan(
     { source: world.source.open(settings), sourceTopic: 'orders', partition: 0, log },
     0,

@@ -5,8 +5,10 @@ import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes } 
 import type { AclBinding } from '../ports/index.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'destination'>
+
 /** By resource and principal. Throws LINK_NOT_FOUND. */
-export function ownedAclViews(context: OperationContext, link: string): OwnedAclView[] {
+export function ownedAclViews(context: Context, link: string): OwnedAclView[] {
   const { linkId } = requireLink(context, link)
   const rows = context.desired.ownedAcls(linkId).map(acl => viewOf(context, acl))
   const sortKey = (row: OwnedAclView) =>
@@ -14,7 +16,7 @@ export function ownedAclViews(context: OperationContext, link: string): OwnedAcl
   return rows.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
 }
 
-function viewOf({ destination }: OperationContext, acl: AclBinding): OwnedAclView {
+function viewOf({ destination }: Context, acl: AclBinding): OwnedAclView {
   const word = (words: Readonly<Record<number, string>>, number: number) => words[number] ?? String(number)
   const user = /^User:(.+)$/.exec(acl.principal)?.[1]
   return {

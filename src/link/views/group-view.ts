@@ -11,7 +11,10 @@ import { hasFailed } from '../tasks/groups/synced-topics.ts'
 const ROUND_ALLOWANCE_MS = 10_000
 
 /** Sorted by group, topic and partition. Throws LINK_NOT_FOUND. */
-export function groupOffsetViews(context: OperationContext, link: string): GroupOffsetView[] {
+export function groupOffsetViews(
+  context: Pick<OperationContext, 'desired' | 'clock' | 'runtime'>,
+  link: string,
+): GroupOffsetView[] {
   const { linkId } = requireLink(context, link)
   const runtime = context.runtime(linkId)
   if (!runtime) return []

@@ -23,7 +23,7 @@ export type LagParts = Pick<OperationContext, 'nodes' | 'destination' | 'clock' 
 /** The figures of this node for a partition that it leads, of its leader otherwise. */
 type Figures = PartitionFigures | PartitionReport
 
-export function liveOf(context: OperationContext, record: MirrorRecord): Live {
+export function liveOf(context: LagParts, record: MirrorRecord): Live {
   const nowMs = context.clock.monotonicMs()
   const troubles = figuresOf(context, record).flatMap(figures => {
     if (!(figures instanceof PartitionFigures)) return figures ?? []
@@ -61,7 +61,7 @@ const reportOf = ({ clock }: LagParts, { topicId }: MirrorRecord, figures: Figur
   figures instanceof PartitionFigures ? figures.report(topicId, clock.monotonicMs()) : figures
 
 /** One row per partition; live figures where its leader tells them, the stop record for what is stopped. */
-export function lagViews(context: OperationContext, record: MirrorRecord): MirrorLagView[] {
+export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView[] {
   return figuresOf(context, record).map((figures, partition) => {
     const failure = record.failures.find(failed => failed.partition === partition)
     const state = partitionState(record, failure !== undefined)
@@ -96,7 +96,7 @@ function unknownLag(
 
 /** Of mirrors that follow their sources: the largest lags (null = not known of any), and what they have copied. */
 export function copyFigures(
-  context: OperationContext,
+  context: LagParts,
   mirrors: readonly MirrorRecord[],
 ): Pick<LinkView, 'lagMax' | 'lagMsMax' | 'mirroredBytes'> {
   let lagMax: number | null = null

@@ -1,6 +1,6 @@
 /** The events of an engine: what its records tell, and what a sampler sees between them. Made by the engine. */
+
 import type { EventSubscription, EventsApi, NumberedEvent } from '../api/event-api.ts'
-import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { StateChangeRecord } from '../state/records/record-codec.ts'
 import { recordKinds } from '../state/records/state-key.ts'
@@ -8,17 +8,18 @@ import { EventLog } from './event-log.ts'
 import { EventSampler } from './event-sampler.ts'
 import { lagViews } from './lag-view.ts'
 import { linkView } from './link-view.ts'
+import type { ViewParts } from './mirror-view.ts'
 import { shownMirror } from './mirror-view.ts'
 import { stateEvents } from './state-events.ts'
 
 export class LinkEvents implements EventsApi {
-  readonly #context: OperationContext
+  readonly #context: ViewParts
   readonly #log: EventLog
   readonly #sampler: EventSampler
   /** What is replayed at the start happened before. */
   #started = false
 
-  constructor(context: OperationContext) {
+  constructor(context: ViewParts) {
     const { desired, clock } = context
     this.#context = context
     this.#log = new EventLog(Math.floor(clock.nowMs()).toString(36), clock)

@@ -1,9 +1,10 @@
 /** Cluster links as REST shows them; called by the engine. */
+
 import type { LinkState, LinkView } from '../api/engine-api.ts'
-import type { OperationContext } from '../runtime/operation-context.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
+import type { ViewParts } from './mirror-view.ts'
 import { categoryCounts, linkFigures } from './mirror-view.ts'
 
 /** Sync tasks; those that this version does not run are NOT_CONFIGURED. */
@@ -19,7 +20,7 @@ export const taskNames = [
   'Reversal',
 ]
 
-export function linkView(context: OperationContext, link: LinkRecord): LinkView {
+export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const mirrors = context.desired.mirrorsOf(link.linkId)
   return {
     name: link.name,
@@ -57,7 +58,7 @@ function whyNotConfigured(name: string): string {
   return property === undefined ? 'The link has not been started on this node yet.' : `${property} is false.`
 }
 
-function taskView(context: OperationContext, link: LinkRecord, name: string): LinkView['tasks'][number] {
+function taskView(context: ViewParts, link: LinkRecord, name: string): LinkView['tasks'][number] {
   if (link.mode === 'SOURCE') return { ...notConfigured, name, reason: 'Tasks run at the destination.' }
   const runtime = context.runtime(link.linkId)
   const task = runtime?.task(name)
@@ -72,7 +73,7 @@ function taskView(context: OperationContext, link: LinkRecord, name: string): Li
 }
 
 function healthOf(
-  context: OperationContext,
+  context: ViewParts,
   link: LinkRecord,
 ): Pick<LinkView, 'state' | 'error' | 'errorMessage' | 'errorSinceMs'> {
   const problem = context.desired.problemOf(link.linkId)

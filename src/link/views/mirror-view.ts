@@ -11,7 +11,9 @@ import { copyFigures, type Live, lagViews, liveOf, partitionState } from './lag-
 import { reversalView } from './reversal-view.ts'
 import { deleteRetentionRatio, withTombstoneRisk } from './tombstone-risk.ts'
 
-export function mirrorView(context: OperationContext, record: MirrorRecord): MirrorView {
+export type ViewParts = Pick<OperationContext, 'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime'>
+
+export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView {
   const { topic } = liveOf(context, record)
   const lags = lagViews(context, record)
   const known = lags.flatMap(({ lagMs }) => (lagMs === null ? [] : [lagMs]))
@@ -41,7 +43,7 @@ export function mirrorView(context: OperationContext, record: MirrorRecord): Mir
 }
 
 /** What needs the other half of a link is not offered where there is none. */
-function actionsOf({ desired }: OperationContext, record: MirrorRecord): string[] {
+function actionsOf({ desired }: ViewParts, record: MirrorRecord): string[] {
   // The repair of a failed mirror works on any link.
   if (record.state === 'FAILED') return verbsOf(record)
   const isOneWay = desired.link(record.linkId)?.mode !== 'BIDIRECTIONAL'
@@ -50,7 +52,7 @@ function actionsOf({ desired }: OperationContext, record: MirrorRecord): string[
 
 /** Sorted by name; of all links and in every status where none is given. */
 export function mirrorViews(
-  context: OperationContext,
+  context: ViewParts,
   { linkId, status }: { readonly linkId: Uuid | undefined; readonly status: string | undefined },
 ): MirrorView[] {
   const { desired } = context
@@ -62,14 +64,14 @@ export function mirrorViews(
 }
 
 /** Nothing new comes to a mirror in a loop, which nothing else would say. */
-function loopReason({ chains }: OperationContext, record: MirrorRecord): string | null {
+function loopReason({ chains }: ViewParts, record: MirrorRecord): string | null {
   const chain = chains.of(record)
   return record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : null
 }
 
 /** What is shown of a mirror instead of all of it. */
 export function shownMirror(
-  context: OperationContext,
+  context: ViewParts,
   record: MirrorRecord,
 ): Pick<MirrorView, 'linkName' | 'mirrorTopicName' | 'status' | 'reason'> {
   const live = liveOf(context, record)
@@ -110,7 +112,7 @@ const PROBLEMS_MAX = 5
 
 /** Of mirrors that follow their sources: the largest lags (null = not known of any), what they have copied; and how many are how. */
 export function linkFigures(
-  context: OperationContext,
+  context: ViewParts,
   mirrors: readonly MirrorRecord[],
 ): Pick<LinkView, 'lagMax' | 'lagMsMax' | 'mirroredBytes' | 'mirrorCounts' | 'troubledMirrors' | 'mirrorProblems'> {
   const mirrorProblems: LinkView['mirrorProblems'][number][] = []

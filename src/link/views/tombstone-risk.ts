@@ -1,7 +1,8 @@
 /** Warns before a compacted mirror is so far behind that its source may remove tombstones it has not fetched. */
+
 import { compactionOf } from '../mirror/gaps/compaction.ts'
-import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { LagParts } from './lag-view.ts'
 import { copyFigures } from './lag-view.ts'
 
 const warningRatio = 0.5
@@ -9,14 +10,14 @@ const warningRatio = 0.5
 const retentionMsMin = 1000
 
 /** Undefined unless the topic is compacted and still a mirror. */
-function deleteRetentionMsOf({ destination }: OperationContext, record: MirrorRecord): number | undefined {
+function deleteRetentionMsOf({ destination }: LagParts, record: MirrorRecord): number | undefined {
   if (record.state === 'STOPPED' || record.stopping) return undefined
   const { isCompacted, deleteRetentionMs } = compactionOf(key => destination.topicConfig(record.topicId, key)?.value)
   return isCompacted ? deleteRetentionMs : undefined
 }
 
 /** The mirror's lag in time, divided by its delete.retention.ms. */
-export function deleteRetentionRatio(context: OperationContext, record: MirrorRecord): number | undefined {
+export function deleteRetentionRatio(context: LagParts, record: MirrorRecord): number | undefined {
   const retentionMs = deleteRetentionMsOf(context, record)
   if (retentionMs === undefined) return undefined
   // The measured lag does not survive a restart. The time of a state change does.
@@ -26,11 +27,7 @@ export function deleteRetentionRatio(context: OperationContext, record: MirrorRe
 }
 
 /** Adds the warning, if one is due, to the reason that a mirror shows. */
-export function withTombstoneRisk(
-  context: OperationContext,
-  record: MirrorRecord,
-  reason: string | null,
-): string | null {
+export function withTombstoneRisk(context: LagParts, record: MirrorRecord, reason: string | null): string | null {
   const ratio = deleteRetentionRatio(context, record) ?? 0
   if (ratio < warningRatio) return reason
   const limit = `delete.retention.ms (${deleteRetentionMsOf(context, record)})`
@@ -41,7 +38,7 @@ export function withTombstoneRisk(
   return reason === null ? warning : `${reason}; ${warning}`
 }
 
-export function pauseWarnings(context: OperationContext, record: MirrorRecord): string[] {
+export function pauseWarnings(context: LagParts, record: MirrorRecord): string[] {
   const retentionMs = deleteRetentionMsOf(context, record)
   if (retentionMs === undefined) return []
   return [

@@ -20,6 +20,11 @@ import { Drain } from './drain.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
 import { isRefusal, planBlock } from './write-block.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'journal' | 'linkChanges' | 'operations' | 'destination' | 'topicConfigs' | 'clock' | 'logger' | 'runtime'
+>
+
 type Engine = Pick<LinkEngine, 'alterMirrors' | 'describeLink' | 'describeMirror' | 'listGroupOffsets'>
 
 /** Longer than the default transaction.timeout.ms, after which the source aborts the transaction of a dead producer. */
@@ -29,12 +34,12 @@ const POLL_MS = 100
 const RETRY_MS = 500
 
 export class Cutovers implements CutoversApi {
-  readonly #context: OperationContext
+  readonly #context: Context
   readonly #engine: Engine
   readonly #waitingFor = new Map<Uuid, string>()
   #term = new AbortController()
 
-  constructor(context: OperationContext, engine: Engine) {
+  constructor(context: Context, engine: Engine) {
     this.#context = context
     this.#engine = engine
   }

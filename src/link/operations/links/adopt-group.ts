@@ -6,11 +6,16 @@ import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'journal' | 'linkChanges' | 'operations' | 'destination' | 'logger' | 'runtime'
+>
+
 /**
  * Takes what the group has now, in partitions of topics that the link syncs, for the link's own; durable when it resolves. Resolves to
  * how many offsets that concerns. Rejects with GROUP_NOT_ADOPTABLE if there are none, or they cannot be read.
  */
-export async function adoptGroup(context: OperationContext, linkName: string, group: string): Promise<number> {
+export async function adoptGroup(context: Context, linkName: string, group: string): Promise<number> {
   const { linkId } = requireLink(context, linkName)
   const runtime = context.runtime(linkId)
   // Where no link runs, nothing of it is synced.
@@ -42,7 +47,7 @@ export async function adoptGroup(context: OperationContext, linkName: string, gr
 }
 
 /** A group is of one kind; of another one it has no offsets. */
-async function offsetsHere({ destination }: OperationContext, group: string): Promise<readonly GroupOffset[]> {
+async function offsetsHere({ destination }: Context, group: string): Promise<readonly GroupOffset[]> {
   const kinds = [consumerGroupKind, shareGroupKind].filter(kind => kind.missingHere(destination) === undefined)
   const offsets: GroupOffset[] = []
   for (const kind of kinds) {

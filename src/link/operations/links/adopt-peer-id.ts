@@ -11,11 +11,13 @@ import {
 } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey, linkKey, ownedAclKey } from '../../state/records/state-key.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'logger'>
+
 /**
  * The link with everything that its syncs wrote has the peer's id from then on, in one durable write. Nothing happens once it has
  * mirrors, or is being deleted: those are known to others by the id. Resolves to whether it has the id.
  */
-export async function adoptPeerId(context: OperationContext, linkId: Uuid, peerId: Uuid): Promise<boolean> {
+export async function adoptPeerId(context: Context, linkId: Uuid, peerId: Uuid): Promise<boolean> {
   const { desired, linkChanges, operations, logger } = context
   return await operations.run(linkQueue(linkId), async () => {
     await context.journal.certain()
@@ -27,7 +29,7 @@ export async function adoptPeerId(context: OperationContext, linkId: Uuid, peerI
   })
 }
 
-function renamed({ desired }: OperationContext, linkId: Uuid, peerId: Uuid): StateRecord[] {
+function renamed({ desired }: Context, linkId: Uuid, peerId: Uuid): StateRecord[] {
   const link = desired.link(linkId)
   if (!link || link.deletingSinceMs !== undefined || desired.link(peerId) || desired.problemOf(linkId) !== undefined)
     return []

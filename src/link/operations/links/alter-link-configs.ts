@@ -10,7 +10,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 
 /** Resolves when the new properties hold. Rejects without a change if one of them is refused. */
 export async function alterLinkConfigs(
-  context: OperationContext,
+  context: Pick<OperationContext, 'desired' | 'linkChanges' | 'secrets' | 'logger' | 'reconcile'>,
   subject: { link: string; changes: readonly LinkConfigChange[] },
   options: { validateOnly: boolean },
 ): Promise<AlterLinkReport> {

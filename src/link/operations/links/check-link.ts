@@ -16,6 +16,8 @@ import { checkTunnel } from '../../remote/checks/tunnel-check.ts'
 import { SourceStatus } from '../../remote/status/source-status.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'journal' | 'destination' | 'sources' | 'secrets' | 'clock'>
+
 /** What was found out about a link that is to be. */
 export interface CheckedLink {
   readonly checks: CheckList
@@ -34,7 +36,7 @@ export interface PlannedLink {
 }
 
 /** Throws what is wrong with the request itself; asks nobody. */
-export function planLink(context: OperationContext, request: CreateLinkRequest): PlannedLink {
+export function planLink(context: Context, request: CreateLinkRequest): PlannedLink {
   const problem = linkNameProblem(request.name)
   if (problem !== undefined) throw linkError('LINK_NAME_INVALID', { link: request.name, problem })
   const { configs, warnings } = parseLinkConfigs(request.configs, context.secrets)
@@ -46,7 +48,7 @@ export function planLink(context: OperationContext, request: CreateLinkRequest):
 }
 
 /** Neither the name nor the prefix may be another link's. */
-export function assertFree(context: OperationContext, name: string, configs: LinkConfigs): void {
+export function assertFree(context: Pick<OperationContext, 'desired'>, name: string, configs: LinkConfigs): void {
   if (context.desired.linkByName(name)) throw linkError('LINK_EXISTS', { link: name })
   const prefix = configs.must('cluster.link.prefix')
   if (prefix === '') return
@@ -56,7 +58,7 @@ export function assertFree(context: OperationContext, name: string, configs: Lin
 }
 
 /** Asks the remote cluster everything that a link will ask it. Whatever fails is in the list. */
-export async function checkRemote(context: OperationContext, name: string, link: PlannedLink): Promise<CheckedLink> {
+export async function checkRemote(context: Context, name: string, link: PlannedLink): Promise<CheckedLink> {
   const checks = new CheckList()
   const { tunnels } = context.sources
   const settings = tunnelSettings(link.configs, name)
@@ -73,7 +75,7 @@ export async function checkRemote(context: OperationContext, name: string, link:
 }
 
 async function checkSource(
-  context: OperationContext,
+  context: Context,
   checks: CheckList,
   link: PlannedLink & { readonly name: string },
 ): Promise<CheckedLink> {
@@ -105,7 +107,7 @@ async function checkSource(
 }
 
 /** All checks as a list; nothing is changed. Without a name that of a link that does not exist is taken. */
-export async function preflightLink(context: OperationContext, request: CreateLinkRequest): Promise<LinkCheck[]> {
+export async function preflightLink(context: Context, request: CreateLinkRequest): Promise<LinkCheck[]> {
   await context.journal.certain()
   let planned: PlannedLink
   try {

@@ -9,6 +9,21 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { linkStateRecord } from '../../state/records/record-codec.ts'
 import { assertFree, checkRemote, planLink } from './check-link.ts'
 
+type Context = Pick<
+  OperationContext,
+  | 'desired'
+  | 'journal'
+  | 'operations'
+  | 'destination'
+  | 'sources'
+  | 'secrets'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'reconcile'
+  | 'published'
+>
+
 /** How long a creation waits until the other cluster can read of it. */
 const publishedWithinMs = 10_000
 
@@ -19,7 +34,7 @@ export interface CreateLinkOptions {
 }
 
 export async function createLink(
-  context: OperationContext,
+  context: Context,
   request: CreateLinkRequest,
   options: CreateLinkOptions,
 ): Promise<{ linkId: LinkRecord['linkId']; warnings: string[] }> {
@@ -63,7 +78,7 @@ export async function createLink(
 }
 
 /** Whoever creates the other half next takes the id of this one, which it reads in the status topic; what there is to say if it cannot. */
-async function untold({ clock, published }: OperationContext): Promise<string[]> {
+async function untold({ clock, published }: Context): Promise<string[]> {
   const over = new AbortController()
   const late = sleep(clock, publishedWithinMs, over.signal).then(() => 'timed out')
   const reason = await Promise.race([published().then(() => undefined, messageOf), late])

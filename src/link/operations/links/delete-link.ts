@@ -14,9 +14,12 @@ import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/re
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
 import { failOverMirror } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
+import type { StopContext } from '../stop/stop-mirror.ts'
+
+type Context = StopContext & Pick<OperationContext, 'journal' | 'operations' | 'incidents' | 'chains' | 'reconcile'>
 
 export async function deleteLink(
-  context: OperationContext,
+  context: Context,
   name: string,
   options: { force: boolean; validateOnly: boolean },
 ): Promise<DeleteLinkReport> {
@@ -40,7 +43,7 @@ export async function deleteLink(
 }
 
 /** Everything from the durable intent on; repeated after a crash until the link is gone. */
-export async function finishLinkDeletion(context: OperationContext, linkId: LinkRecord['linkId']): Promise<void> {
+export async function finishLinkDeletion(context: Context, linkId: LinkRecord['linkId']): Promise<void> {
   await context.journal.certain()
   for (const creation of context.desired
     .creations()
@@ -61,7 +64,7 @@ export async function finishLinkDeletion(context: OperationContext, linkId: Link
 }
 
 /** Somebody else may have stopped it, or deleted the topic, in the meantime: that is as good. */
-async function ensureStopped(context: OperationContext, id: MirrorId, phases: Phases): Promise<void> {
+async function ensureStopped(context: Context, id: MirrorId, phases: Phases): Promise<void> {
   try {
     await failOverMirror(context, id, { alone: true, phases })
   } catch (error) {
@@ -71,13 +74,13 @@ async function ensureStopped(context: OperationContext, id: MirrorId, phases: Ph
 }
 
 /** Names of topics that are mirrors still, or about to become ones. */
-function openTopics(context: OperationContext, { linkId }: LinkRecord): string[] {
+function openTopics(context: Context, { linkId }: LinkRecord): string[] {
   const mirrors = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
   const creations = context.desired.creations().filter(creation => creation.linkId === linkId)
   return [...mirrors.map(mirror => mirror.mirrorTopic), ...creations.map(creation => creation.mirrorTopic)].sort()
 }
 
-async function recordIntent(context: OperationContext, link: LinkRecord): Promise<void> {
+async function recordIntent(context: Context, link: LinkRecord): Promise<void> {
   await context.operations.run(linkQueue(link.linkId), async () => {
     const deletingSinceMs = context.clock.nowMs()
     const updated = await context.linkChanges.update(link.linkId, current => ({ ...current, deletingSinceMs }))
@@ -86,7 +89,7 @@ async function recordIntent(context: OperationContext, link: LinkRecord): Promis
 }
 
 /** Source epochs stay: they describe the topics, which stay too, and are needed if another link mirrors them again. */
-function deletionRecords(context: OperationContext, { linkId }: LinkRecord): StateRecord[] {
+function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[] {
   const mirrors = context.desired.mirrorsOf(linkId).map(({ mirrorTopic }) => tombstone(mirrorKey(linkId, mirrorTopic)))
   const groups = context.desired.groupsWrittenBy(linkId).map(group => tombstone(groupOffsetsKey(linkId, group)))
   const acls = context.desired.ownedAcls(linkId).map(acl => tombstone(ownedAclKey(linkId, aclText(acl))))

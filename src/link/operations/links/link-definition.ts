@@ -16,8 +16,11 @@ import { nameOwner } from '../../remote/topics/topic-facts.ts'
 import { askSource } from '../../runtime/ask-source.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { CreationContext } from '../mirrors/create-mirror.ts'
 import { validateCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror } from '../mirrors/plan-mirror.ts'
+
+type Context = CreationContext & Pick<OperationContext, 'sources' | 'secrets'>
 
 const CONNECTION_KEY = /^(bootstrap\.servers|security\.protocol|sasl\.|ssl\.)/
 const CONCURRENT_CHECKS = 256
@@ -31,7 +34,7 @@ export function definitionOf(stored: ReadonlyMap<string, string>, secrets: Secre
 
 /** The link need not exist. The source is contacted only if necessary, so that a failover works without it. */
 export async function checkDefinition(
-  context: OperationContext,
+  context: Context,
   request: DefinitionRequest,
 ): Promise<LinkDefinition & { mirrorErrors: (string | null)[] }> {
   const existing = context.desired.linkByName(request.name)
@@ -48,7 +51,7 @@ export async function checkDefinition(
 
 /** Connects with the new properties, and runs the checks of a mirror's creation for each new mirror. */
 async function checkAtSource(
-  context: OperationContext,
+  context: Context,
   { name, newMirrors }: DefinitionRequest,
   configs: LinkConfigs,
 ): Promise<(string | null)[]> {

@@ -7,7 +7,7 @@ import { coordinatorStateRecord } from '../../state/records/record-codec.ts'
 
 /** Unreadable secrets stay stored until they are set again, so a key that is found later still decrypts them. */
 export async function resetSecretKey(
-  { desired, journal, secrets, logger }: OperationContext,
+  { desired, journal, secrets, logger }: Pick<OperationContext, 'desired' | 'journal' | 'secrets' | 'logger'>,
   options: { readonly validateOnly: boolean },
 ): Promise<SecretKeyReset> {
   await journal.certain()

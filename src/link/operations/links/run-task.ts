@@ -4,7 +4,7 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { taskNames } from '../../views/link-view.ts'
 
 /** Returns at once. Throws LINK_NOT_FOUND, or TASK_NOT_CONFIGURED for one that the link does not run. */
-export function runTask(context: OperationContext, link: string, name: string): void {
+export function runTask(context: Pick<OperationContext, 'desired' | 'runtime'>, link: string, name: string): void {
   const runtime = context.runtime(requireLink(context, link).linkId)
   const isRun = (task: string) => runtime?.task(task)?.isConfigured === true
   if (!taskNames.includes(name) || !isRun(name))

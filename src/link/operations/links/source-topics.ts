@@ -21,11 +21,13 @@ import { healthyLink } from '../../state/link-health.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { mirrorView } from '../../views/mirror-view.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime'>
+
 /** Somebody waits: what the source has not answered by then is not known. */
 const patienceMs = 10_000
 
 /** `context` throws while the state is not known. */
-export function sourceTopics(context: () => OperationContext): SourceTopicsApi {
+export function sourceTopics(context: () => Context): SourceTopicsApi {
   return {
     list: async link => await listSourceTopics(context(), link),
     explain: async (link, which) => await explainTopic(context(), link, which),
@@ -33,7 +35,7 @@ export function sourceTopics(context: () => OperationContext): SourceTopicsApi {
   }
 }
 
-async function listSourceTopics(context: OperationContext, name: string): Promise<SourceTopicView[]> {
+async function listSourceTopics(context: Context, name: string): Promise<SourceTopicView[]> {
   const link = requireLink(context, name)
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const topics = await askSource(name, () => inTime(context, signal => source.describeTopics('all', signal)))
@@ -59,7 +61,7 @@ async function listSourceTopics(context: OperationContext, name: string): Promis
 }
 
 /** What the source shows, what is mirrored from it, and what filters name; sorted. */
-function namesOf({ desired }: OperationContext, link: LinkFacts, found: ReadonlyMap<string, SourceTopic>): string[] {
+function namesOf({ desired }: Context, link: LinkFacts, found: ReadonlyMap<string, SourceTopic>): string[] {
   const mirrored = desired.mirrorsOf(link.linkId).map(({ sourceTopic }) => sourceTopic)
   const named = link.filters.filter(
     ({ filterType, patternType, name }) => filterType === 'INCLUDE' && patternType === 'LITERAL' && name !== '*',
@@ -68,7 +70,7 @@ function namesOf({ desired }: OperationContext, link: LinkFacts, found: Readonly
 }
 
 async function explainTopic(
-  context: OperationContext,
+  context: Context,
   name: string,
   which: { readonly sourceTopic: string } | { readonly mirrorTopic: string },
 ): Promise<TopicExplanation> {
@@ -93,7 +95,7 @@ async function explainTopic(
 const neverAsked: TopicOrigins = () => ({ kind: 'unknown', reason: 'the source was not contacted' })
 
 /** The source topic of a mirror, also of one that does not exist. Throws MIRROR_NAME_NOT_PREFIXED. */
-function sourceOf({ desired }: OperationContext, { linkId, prefix }: LinkFacts, mirrorTopic: string): string {
+function sourceOf({ desired }: Context, { linkId, prefix }: LinkFacts, mirrorTopic: string): string {
   const record = desired.mirror(linkId, mirrorTopic)
   if (record) return record.sourceTopic
   if (mirrorTopic.startsWith(prefix)) return mirrorTopic.slice(prefix.length)
@@ -101,7 +103,7 @@ function sourceOf({ desired }: OperationContext, { linkId, prefix }: LinkFacts, 
 }
 
 async function lookAtSource(
-  context: OperationContext,
+  context: Context,
   { source, facts }: { source: SourceCluster; facts: LinkFacts },
   name: string,
 ): Promise<AtSource> {
@@ -120,7 +122,7 @@ async function lookAtSource(
 }
 
 /** Rejects with SourceError 'timeout' when the source takes too long. */
-async function inTime<T>({ clock }: OperationContext, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function inTime<T>({ clock }: Context, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const late = new AbortController()
   const reason = new SourceError('timeout', `the source did not respond within ${patienceMs / 1000} s`)
   const timer = clock.after(patienceMs, () => late.abort(reason))
@@ -131,17 +133,17 @@ async function inTime<T>({ clock }: OperationContext, ask: (signal: AbortSignal)
   }
 }
 
-async function readOrigins(context: OperationContext, link: LinkRecord, status: SourceStatus): Promise<TopicOrigins> {
+async function readOrigins(context: Context, link: LinkRecord, status: SourceStatus): Promise<TopicOrigins> {
   return topicOrigins(await status.recent(), { link, clusterId: context.destination.clusterId })
 }
 
-function factSources(context: OperationContext, { linkId }: LinkRecord): FactSources {
+function factSources(context: Context, { linkId }: LinkRecord): FactSources {
   const { desired, destination } = context
   const attempts = context.runtime(linkId)?.autoCreation.attempts ?? new Map()
   return { desired, destination, describe: record => mirrorView(context, record), attempts }
 }
 
-function returningTopics(context: OperationContext, topic: string): ReturningTopic[] {
+function returningTopics(context: Context, topic: string): ReturningTopic[] {
   return [...context.desired.links()].flatMap(link => {
     const runtime = context.runtime(link.linkId)
     if (!runtime || link.deletingSinceMs !== undefined) return []

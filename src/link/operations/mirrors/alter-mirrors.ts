@@ -122,7 +122,7 @@ async function formerSources({ runtime, destination }: OperationContext, { linkI
  * PATTERN_INVALID.
  */
 export function selectedTopics(
-  context: OperationContext,
+  context: Pick<OperationContext, 'desired'>,
   link: LinkRecord,
   { selection, more = [] }: { readonly selection: MirrorSelection; readonly more?: readonly string[] },
 ): string[] {

@@ -1,11 +1,13 @@
 /** Creates the mirror of a topic that nobody asked for by name; called by the task AutoCreateMirror. */
+
 import type { Uuid } from '../../../core/uuid.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { DiscoveredTopic } from '../../remote/topics/discovered-topic.ts'
 import { autoCreateConditions, isObstacle } from '../../remote/topics/topic-conditions.ts'
 import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-facts.ts'
 import { requireRunning } from '../../runtime/ask-source.ts'
-import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
+import { topicNameQueue } from '../../runtime/operation-context.ts'
+import type { CreationContext } from './create-mirror.ts'
 import { createPlanned, validateCreation } from './create-mirror.ts'
 import { planDiscovered } from './plan-mirror.ts'
 
@@ -14,7 +16,7 @@ import { planDiscovered } from './plan-mirror.ts'
  * changed since it was decided. Does not wait for its fetching to begin.
  */
 export async function createDiscoveredMirror(
-  context: OperationContext,
+  context: CreationContext,
   subject: { readonly linkId: Uuid; readonly discovered: DiscoveredTopic },
   signal: AbortSignal,
 ): Promise<void> {

@@ -18,9 +18,24 @@ import { mirrorCreationKey } from '../../state/records/state-key.ts'
 import { entryState } from '../../state/transition.ts'
 import { type MirrorPlan, mirrorNameOf, planMirror } from './plan-mirror.ts'
 
+export type CreationContext = Pick<
+  OperationContext,
+  | 'desired'
+  | 'journal'
+  | 'changes'
+  | 'operations'
+  | 'destination'
+  | 'topicConfigs'
+  | 'chains'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'reconcile'
+>
+
 /** Resolves when the mirror exists and is being fetched. */
 export async function createMirror(
-  context: OperationContext,
+  context: CreationContext,
   subject: { link: string; request: CreateMirrorRequest },
   options: { validateOnly: boolean },
 ): Promise<{ warnings: readonly string[] }> {
@@ -42,7 +57,7 @@ export async function createMirror(
 }
 
 /** A link that was created unasked may not have reached its cluster yet: whoever answers now is pinned, as by the probe. */
-async function pinnedLink(context: OperationContext, name: string): Promise<LinkRecord> {
+async function pinnedLink(context: CreationContext, name: string): Promise<LinkRecord> {
   const link = requireLink(context, name)
   if (link.remoteClusterId !== undefined || link.deletingSinceMs !== undefined) return link
   const { runtime, source } = requireRunning(context, link.linkId)
@@ -53,7 +68,7 @@ async function pinnedLink(context: OperationContext, name: string): Promise<Link
 }
 
 /** The durable intent, then everything that follows from it; called inside the queue of the topic's name, which is free. */
-export async function createPlanned(context: OperationContext, { creation, chain }: MirrorPlan): Promise<void> {
+export async function createPlanned(context: CreationContext, { creation, chain }: MirrorPlan): Promise<void> {
   await recordIntent(context, creation)
   await finishMirrorCreation(context, creation, { mayBeOurs: false })
   const mirror = context.desired.mirror(creation.linkId, creation.mirrorTopic)
@@ -65,7 +80,7 @@ export async function createPlanned(context: OperationContext, { creation, chain
  * never succeed, after the intent was withdrawn. `mayBeOurs`: an earlier attempt may have made the topic.
  */
 export async function finishMirrorCreation(
-  context: OperationContext,
+  context: CreationContext,
   creation: MirrorCreationRecord,
   { mayBeOurs }: { mayBeOurs: boolean } = { mayBeOurs: true },
 ): Promise<void> {
@@ -90,13 +105,13 @@ const topicRequest = (creation: MirrorCreationRecord) => ({
 })
 
 /** Throws what a creation would be refused with; changes nothing. */
-export async function validateCreation(context: OperationContext, creation: MirrorCreationRecord): Promise<void> {
+export async function validateCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
   const result = await context.destination.createTopic(topicRequest(creation), { validateOnly: true })
   if (!result.ok) throw creationError(creation.mirrorTopic, result)
 }
 
 /** In the link's queue, so that no intent can follow the link's deletion. */
-async function recordIntent(context: OperationContext, creation: MirrorCreationRecord): Promise<void> {
+async function recordIntent(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
   await context.operations.runShared(linkQueue(creation.linkId), async () => {
     const link = context.desired.link(creation.linkId)
     if (!link || link.deletingSinceMs !== undefined)
@@ -105,7 +120,7 @@ async function recordIntent(context: OperationContext, creation: MirrorCreationR
   })
 }
 
-async function createTopic(context: OperationContext, creation: MirrorCreationRecord): Promise<DestinationTopic> {
+async function createTopic(context: CreationContext, creation: MirrorCreationRecord): Promise<DestinationTopic> {
   try {
     const result = await context.destination.createTopic(topicRequest(creation), { validateOnly: false })
     if (result.ok) return result.topic
@@ -120,7 +135,7 @@ async function createTopic(context: OperationContext, creation: MirrorCreationRe
 
 /** Was this topic left by an attempt of ours? Then it has the right shape and nobody can have written it. */
 async function isUntouched(
-  context: OperationContext,
+  context: CreationContext,
   topic: DestinationTopic,
   creation: MirrorCreationRecord,
 ): Promise<boolean> {
@@ -135,7 +150,7 @@ async function isUntouched(
 }
 
 /** One durable batch: the mirror is, the intent is no more. */
-async function bind(context: OperationContext, topic: DestinationTopic, creation: MirrorCreationRecord): Promise<void> {
+async function bind(context: CreationContext, topic: DestinationTopic, creation: MirrorCreationRecord): Promise<void> {
   const timeMs = context.clock.nowMs()
   const reason = `created as a mirror of ${creation.sourceTopic}`
   const mirror: MirrorRecord = {
@@ -154,7 +169,7 @@ async function bind(context: OperationContext, topic: DestinationTopic, creation
   context.logger.info('mirror topic created', { topic: creation.mirrorTopic, partitions: creation.startOffsets.length })
 }
 
-async function withdraw(context: OperationContext, creation: MirrorCreationRecord): Promise<void> {
+async function withdraw(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
   if (context.desired.creationOf(creation.mirrorTopic) === undefined) return
   await context.journal.append([intentTombstone(creation)])
   context.logger.warn('the creation of a mirror topic was rolled back', { topic: creation.mirrorTopic })

@@ -15,8 +15,11 @@ import { withHistory } from '../../state/transition.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
 import { collidingProducers, unprotectedProducers } from '../stop/reset-producers.ts'
+import type { StopContext } from '../stop/stop-mirror.ts'
 import { openEndingLogs, retentionAtRisk, type StopStep, stopMirror, stopPoint } from '../stop/stop-mirror.ts'
 import { awaitClosedSource, type TakeOver, withdrawalOutlook, withdrawReverse } from './withdraw-reverse.ts'
+
+type Context = StopContext & Pick<OperationContext, 'operations' | 'incidents'>
 
 /** How a failover was asked for. */
 export interface FailoverOptions {
@@ -31,11 +34,7 @@ export interface FailoverOptions {
  * Resolves when the topic is STOPPED and writable. Rejects with the table's refusal, or with MIRROR_BUSY: then the verb was
  * accepted and is continued until it succeeds.
  */
-export async function failOverMirror(
-  context: OperationContext,
-  id: MirrorId,
-  options: FailoverOptions,
-): Promise<VerbResult> {
+export async function failOverMirror(context: Context, id: MirrorId, options: FailoverOptions): Promise<VerbResult> {
   // Not in the queue: what is at it may wait for the other cluster, and finds out when it wants to go on.
   if (isOrdinaryLog(context.changes.current(id).state)) {
     const givenUp = await giveUp(context, id, options)
@@ -54,7 +53,7 @@ export async function failOverMirror(
 
 /** The topic is again what it was before somebody wanted to make it a mirror; undefined where it is too late for that. */
 async function giveUp(
-  context: OperationContext,
+  context: Context,
   id: MirrorId,
   { alone = false }: FailoverOptions,
 ): Promise<VerbResult | undefined> {
@@ -73,13 +72,13 @@ async function giveUp(
   return { partitions: [], openTransactions: 0 }
 }
 
-const keepsRetention = ({ desired }: OperationContext, { linkId }: MirrorId, { keepRetention }: FailoverOptions) => {
+const keepsRetention = ({ desired }: Context, { linkId }: MirrorId, { keepRetention }: FailoverOptions) => {
   const link = desired.link(linkId)
   return keepRetention ?? (link ? new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover') : false)
 }
 
 /** The rest of an accepted stop; called inside the mirror's queue. */
-export async function continueStop(context: OperationContext, id: MirrorId, phase: Phase): Promise<VerbResult> {
+export async function continueStop(context: Context, id: MirrorId, phase: Phase): Promise<VerbResult> {
   let step: StopStep = 'stop fetching'
   const begin = (name: StopStep): Promise<void> => {
     step = name
@@ -98,11 +97,7 @@ export async function continueStop(context: OperationContext, id: MirrorId, phas
 }
 
 /** What a failover would answer now; changes nothing. */
-export async function previewFailover(
-  context: OperationContext,
-  id: MirrorId,
-  options: FailoverOptions,
-): Promise<VerbResult> {
+export async function previewFailover(context: Context, id: MirrorId, options: FailoverOptions): Promise<VerbResult> {
   const record = assertTransition(context, id, 'failover')
   if (isOrdinaryLog(record.state)) {
     const warnings = record.reversal ? [await withdrawalOutlook(context, record)] : []
@@ -133,7 +128,7 @@ export async function previewFailover(
 
 /** Durable before anything happens: from here on the mirror is never fetched again, whatever dies. */
 function accept(
-  context: OperationContext,
+  context: Context,
   id: MirrorId,
   { keeps, takeOver }: { readonly keeps: boolean; readonly takeOver: TakeOver | undefined },
 ): Promise<MirrorRecord> {

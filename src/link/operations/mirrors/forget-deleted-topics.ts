@@ -3,7 +3,9 @@ import type { StateRecord } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 
-export async function forgetDeletedTopics(context: OperationContext): Promise<void> {
+type Context = Pick<OperationContext, 'desired' | 'journal' | 'changes' | 'destination' | 'logger' | 'runtime'>
+
+export async function forgetDeletedTopics(context: Context): Promise<void> {
   const { desired, destination, changes, logger } = context
   for (const { linkId, mirrorTopic, topicId, state } of [...desired.mirrors()]) {
     if (state === 'STOPPED' || destination.topicById(topicId) || desired.problemOf(linkId) !== undefined) continue

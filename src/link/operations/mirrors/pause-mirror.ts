@@ -8,8 +8,13 @@ import { mirrorQueue } from '../../state/mirror-queue.ts'
 import { pauseWarnings } from '../../views/tombstone-risk.ts'
 import { mirrorPositions, type VerbResult } from '../stop/mirror-positions.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'operations' | 'destination' | 'nodes' | 'clock' | 'logger' | 'runtime' | 'reconcile'
+>
+
 /** Resolves when nothing is fetched any more, or a node that fetches it cannot be asked. Rejects with the table's refusal. */
-export function pauseMirror(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+export function pauseMirror(context: Context, id: MirrorId): Promise<VerbResult> {
   const topic = id.mirrorTopic
   return context.operations.run(mirrorQueue(id), async () => {
     await context.changes.transition(id, { event: 'pause', reason: 'paused on request' })
@@ -23,11 +28,11 @@ export function pauseMirror(context: OperationContext, id: MirrorId): Promise<Ve
   })
 }
 
-export async function previewPause(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+export async function previewPause(context: Context, id: MirrorId): Promise<VerbResult> {
   assertTransition(context, id, 'pause')
   return pauseResult(context, id)
 }
 
-function pauseResult(context: OperationContext, id: MirrorId): VerbResult {
+function pauseResult(context: Context, id: MirrorId): VerbResult {
   return { ...mirrorPositions(context, id), warnings: pauseWarnings(context, context.changes.current(id)) }
 }

@@ -17,6 +17,8 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
 
+type Context = Pick<OperationContext, 'destination' | 'topicConfigs' | 'clock'>
+
 export interface MirrorPlan {
   readonly creation: MirrorCreationRecord
   /** What is behind the mirror. */
@@ -47,7 +49,7 @@ export function mirrorNameOf(request: CreateMirrorRequest, configs: LinkConfigs)
 
 /** Asks the source what there is to mirror. Throws SOURCE_NOT_AVAILABLE, SOURCE_TOPIC_NOT_FOUND, TOPIC_CONFIG_SYNCED, MIRROR_LOOP. */
 export async function planMirror(
-  context: OperationContext,
+  context: Context,
   subject: PlanSubject & { readonly status: SourceStatus },
   request: CreateMirrorRequest,
 ): Promise<MirrorPlan> {
@@ -70,7 +72,7 @@ export async function planMirror(
 
 /** Decides with what the source has said; only its offsets are still asked for. Throws SourceError, MIRROR_LOOP. */
 export async function planDiscovered(
-  context: OperationContext,
+  context: Context,
   subject: PlanSubject,
   request: Pick<CreateMirrorRequest, 'replicationFactor' | 'configs'> & { readonly discovered: DiscoveredTopic },
 ): Promise<MirrorPlan> {
@@ -110,7 +112,7 @@ async function readSourceTopic(source: SourceCluster, name: string, link: LinkRe
 
 /** Overrides that make the mirror's effective values equal the source's. */
 function copyConfigs(
-  context: OperationContext,
+  context: Context,
   configs: LinkConfigs,
   { described, view, topic }: DiscoveredTopic,
 ): { overrides: Map<string, string>; warnings: readonly string[] } {

@@ -17,6 +17,11 @@ import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look
 import type { VerbResult } from '../stop/mirror-positions.ts'
 import type { JoinUnit } from './join-unit.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'linkChanges' | 'operations' | 'destination' | 'clock' | 'logger' | 'runtime' | 'reconcile'
+>
+
 const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records stay at the source.'
 
 /**
@@ -24,7 +29,7 @@ const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records
  * not answer or the link is paused: then nothing was changed.
  */
 export async function promoteMirror(
-  context: OperationContext,
+  context: Context,
   id: MirrorId,
   { phases, joinUnit }: { readonly phases: Phases; readonly joinUnit: JoinUnit },
 ): Promise<VerbResult> {
@@ -45,7 +50,7 @@ export async function promoteMirror(
 }
 
 /** What a promote would wait for now; changes nothing. */
-export async function previewPromote(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+export async function previewPromote(context: Context, id: MirrorId): Promise<VerbResult> {
   return resultOf(await assertPromotable(context, id))
 }
 
@@ -54,7 +59,7 @@ export async function previewPromote(context: OperationContext, id: MirrorId): P
  * tell. Groups in use here do not hold up a promote: whoever reads it decides.
  */
 export async function groupsOfMirrors(
-  context: OperationContext,
+  context: Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'clock' | 'logger' | 'runtime'>,
   linkId: Uuid,
   mirrorTopics: readonly string[],
 ): Promise<ReadonlyMap<string, Pick<VerbResult, 'groupsBehind' | 'groupsInUse'>>> {
@@ -84,7 +89,7 @@ interface PromoteCheck extends MirrorLook {
   readonly lastWriteAgeMs: number | undefined
 }
 
-async function assertPromotable(context: OperationContext, id: MirrorId): Promise<PromoteCheck> {
+async function assertPromotable(context: Context, id: MirrorId): Promise<PromoteCheck> {
   const record = assertTransition(context, id, 'promote')
   const link = context.desired.link(id.linkId)?.name ?? id.linkId
   const { runtime, source } = requireRunning(context, id.linkId)

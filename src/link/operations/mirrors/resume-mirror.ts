@@ -22,11 +22,16 @@ import { mirrorQueue } from '../../state/mirror-queue.ts'
 import { disturbedPartitions, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { mirrorPositions, type VerbResult } from '../stop/mirror-positions.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'operations' | 'destination' | 'nodes' | 'clock' | 'logger' | 'runtime' | 'reconcile'
+>
+
 /** Partitions compared at the same time. */
 const parallel = 8
 
 /** Resolves when the mirror is fetched again. Rejects with the table's refusal or MIRROR_CANNOT_RESUME. */
-export async function resumeMirror(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+export async function resumeMirror(context: Context, id: MirrorId): Promise<VerbResult> {
   // Outside of the mirror's queue: a failover does not wait for a source that does not answer.
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
@@ -40,7 +45,7 @@ export async function resumeMirror(context: OperationContext, id: MirrorId): Pro
   })
 }
 
-export async function previewResume(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+export async function previewResume(context: Context, id: MirrorId): Promise<VerbResult> {
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
   return withDeleted(mirrorPositions(context, id), deleted)
@@ -55,7 +60,7 @@ function withDeleted(result: VerbResult, deleted: ReadonlyMap<number, number>): 
 }
 
 /** By partition, how far the source's log start is ahead of the mirror's; nothing for a source that does not answer. */
-async function deletedAtSource(context: OperationContext, record: MirrorRecord): Promise<ReadonlyMap<number, number>> {
+async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, number>> {
   const runtime = context.runtime(record.linkId)
   const partitions = [...record.startOffsets.keys()]
   if (!runtime?.source || record.state === 'ACTIVE') return new Map()
@@ -74,7 +79,7 @@ async function deletedAtSource(context: OperationContext, record: MirrorRecord):
   }
 }
 
-async function assertResumable(context: OperationContext, id: MirrorId): Promise<MirrorRecord> {
+async function assertResumable(context: Context, id: MirrorId): Promise<MirrorRecord> {
   const record = assertTransition(context, id, 'resume')
   if (record.state !== 'FAILED') return record
   await mapBounded(disturbedPartitions(record), parallel, partition => assertUndisturbed(context, record, partition))
@@ -85,7 +90,7 @@ async function assertResumable(context: OperationContext, id: MirrorId): Promise
   return record
 }
 
-async function assertUndisturbed(context: OperationContext, record: MirrorRecord, partition: number): Promise<void> {
+async function assertUndisturbed(context: Context, record: MirrorRecord, partition: number): Promise<void> {
   const remedy = 'Run truncate-and-restore to export foreign records and mirror again, or fail over to keep them'
   const refusal = (reason: string) => linkError('MIRROR_CANNOT_RESUME', { topic: record.mirrorTopic, reason, remedy })
   if (context.destination.fence.isTakenAway(record.topicId, partition))
@@ -96,7 +101,7 @@ async function assertUndisturbed(context: OperationContext, record: MirrorRecord
     throw refusal(`partition ${partition} has foreign records from offset ${offset} on`)
 }
 
-async function openLog(context: OperationContext, record: MirrorRecord, partition: number): Promise<NodeLog> {
+async function openLog(context: Context, record: MirrorRecord, partition: number): Promise<NodeLog> {
   try {
     return await context.destination.openNodeLog(record.topicId, partition)
   } catch (error) {
@@ -107,11 +112,7 @@ async function openLog(context: OperationContext, record: MirrorRecord, partitio
 }
 
 /** Why the source is not the one that this mirror is a copy of; undefined = it is. */
-async function obstacle(
-  context: OperationContext,
-  record: MirrorRecord,
-  source: SourceCluster,
-): Promise<string | undefined> {
+async function obstacle(context: Context, record: MirrorRecord, source: SourceCluster): Promise<string | undefined> {
   const { sourceTopic } = record
   const [topic] = await source.describeTopics([sourceTopic])
   const changed = topicObstacle(topic, record)
@@ -138,7 +139,7 @@ function topicObstacle(topic: SourceTopic | undefined, record: MirrorRecord): st
 }
 
 async function partitionObstacle(
-  context: OperationContext,
+  context: Context,
   record: MirrorRecord,
   { source, partition }: { source: SourceCluster; partition: number },
 ): Promise<string | undefined> {

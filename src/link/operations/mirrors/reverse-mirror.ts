@@ -20,6 +20,11 @@ import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
 import { type JoinUnit, unitIdOf } from './join-unit.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'operations' | 'destination' | 'reverseTransactionWaitMs' | 'clock' | 'runtime'
+>
+
 export interface ReverseOptions {
   /** The old source ends as PAUSED. */
   readonly paused: boolean
@@ -34,7 +39,7 @@ interface Reversible {
 
 /** Resolves when it is accepted, durably. Rejects with the table's refusal, or with why the other side cannot take part. */
 export async function reverseMirror(
-  context: OperationContext,
+  context: Context,
   id: MirrorId,
   { paused, phases, joinUnit }: ReverseOptions,
 ): Promise<VerbResult> {
@@ -55,7 +60,7 @@ export async function reverseMirror(
 }
 
 /** What would be waited for, and which transactions end or are aborted; changes nothing. */
-export async function previewReverse(context: OperationContext, id: MirrorId): Promise<VerbResult> {
+export async function previewReverse(context: Context, id: MirrorId): Promise<VerbResult> {
   return (await assertReversible(context, id)).result
 }
 
@@ -64,7 +69,7 @@ export async function previewReverse(context: OperationContext, id: MirrorId): P
  * leave that without a writer. Those that were accepted when the same was asked for before are no obstacle.
  */
 export async function assertAllReversible(
-  context: OperationContext,
+  context: Context,
   linkId: MirrorId['linkId'],
   together: readonly string[],
 ): Promise<void> {
@@ -80,11 +85,7 @@ export async function assertAllReversible(
 
 const unasked = async (): Promise<VerbResult> => ({ partitions: [], openTransactions: 0 })
 
-async function assertReversible(
-  context: OperationContext,
-  id: MirrorId,
-  look: typeof outlook = outlook,
-): Promise<Reversible> {
+async function assertReversible(context: Context, id: MirrorId, look: typeof outlook = outlook): Promise<Reversible> {
   const record = assertTransition(context, id, 'reverse')
   const link = context.desired.link(id.linkId)
   const refuse = (reason: string) => linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason })
@@ -144,7 +145,7 @@ async function assertSourceTakesPart(
     throw refuse('unclean.leader.election.enable is true on the remote cluster')
 }
 
-async function outlook(context: OperationContext, record: MirrorRecord, source: SourceCluster): Promise<VerbResult> {
+async function outlook(context: Context, record: MirrorRecord, source: SourceCluster): Promise<VerbResult> {
   const { logs, waiting, warnings } = await lookAtMirror(context, record, { source })
   const open = await source.openTransactions(record.sourceTopic, [...record.startOffsets.keys()]).catch(() => [])
   const seconds = context.reverseTransactionWaitMs / 1000

@@ -21,6 +21,11 @@ import {
 } from '../../tasks/reversal/reversal-parts.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'operations' | 'destination' | 'incidents' | 'clock' | 'logger' | 'runtime'
+>
+
 /** The other side looks every two seconds at least. */
 const agreedWithinMs = 10_000
 const lookMs = 100
@@ -44,7 +49,7 @@ const readOnlySource: TakeOver = {
  * Without time to wait: what would come of it.
  */
 export async function awaitClosedSource(
-  context: OperationContext,
+  context: Context,
   { linkId, mirrorTopic }: MirrorId,
   withinMs: number = agreedWithinMs,
 ): Promise<TakeOver | undefined> {
@@ -72,7 +77,7 @@ export async function awaitClosedSource(
 }
 
 /** The source keeps clients out at once, without being ready for it. */
-async function hurry({ changes }: OperationContext, record: MirrorRecord): Promise<void> {
+async function hurry({ changes }: Context, record: MirrorRecord): Promise<void> {
   await changes.update(topicOf(record), current =>
     current.reversal ? { ...current, reversal: { ...current.reversal, hurried: true } } : current,
   )
@@ -88,7 +93,7 @@ const forkNote = (reason: string): string =>
  * Where it does not, this copy becomes writable alone, and where the two part is kept.
  */
 export async function withdrawReverse(
-  context: OperationContext,
+  context: Context,
   id: MirrorId,
   { alone }: { readonly alone: boolean },
 ): Promise<VerbResult> {
@@ -105,7 +110,7 @@ export async function withdrawReverse(
   return await agreed(context, first)
 }
 
-async function agreed(context: OperationContext, first: MirrorRecord): Promise<VerbResult> {
+async function agreed(context: Context, first: MirrorRecord): Promise<VerbResult> {
   const { desired, clock } = context
   const { linkId, mirrorTopic, topicId } = first
   const untilMs = clock.monotonicMs() + agreedWithinMs
@@ -125,7 +130,7 @@ async function agreed(context: OperationContext, first: MirrorRecord): Promise<V
 }
 
 /** What failing over the old source would lead to now, as a sentence; throws the refusal. */
-export async function withdrawalOutlook(context: OperationContext, record: MirrorRecord): Promise<string> {
+export async function withdrawalOutlook(context: Context, record: MirrorRecord): Promise<string> {
   const answer = await mirrorContents(context, record)
   if (typeof answer === 'string') return forkNote(answer)
   assertNotTakenOver(answer, record)
@@ -140,7 +145,7 @@ function assertNotTakenOver(contents: StatusContents, record: MirrorRecord): voi
   if (peer?.state === 'STOPPED' && peer.stateEpoch > (reversal?.request ?? 0)) throw refused(record, takenOver)
 }
 
-async function standAlone(context: OperationContext, record: MirrorRecord, reason: string): Promise<VerbResult> {
+async function standAlone(context: Context, record: MirrorRecord, reason: string): Promise<VerbResult> {
   const told = `failed over without confirmation: the remote topic may also be writable (${reason})`
   await keepAsStopped(context, record, told)
   context.incidents.count('fork')
@@ -167,7 +172,7 @@ const refused = ({ mirrorTopic: topic }: MirrorRecord, reason: string) =>
   linkError('MIRROR_CANNOT_REVERSE', { topic, reason })
 
 /** The same for the source, whose mirror may be an ordinary topic by now: of that nothing is published. */
-async function mirrorContents(context: OperationContext, record: MirrorRecord): Promise<StatusContents | string> {
+async function mirrorContents(context: Context, record: MirrorRecord): Promise<StatusContents | string> {
   const { linkId, mirrorTopic, sourceTopicId } = record
   const contents = await peerContents(context, record)
   const source = context.runtime(linkId)?.source
@@ -181,7 +186,7 @@ async function mirrorContents(context: OperationContext, record: MirrorRecord): 
 }
 
 /** What the other cluster publishes now; a clause if that cannot be known. */
-async function peerContents(context: OperationContext, { linkId }: MirrorRecord): Promise<StatusContents | string> {
+async function peerContents(context: Context, { linkId }: MirrorRecord): Promise<StatusContents | string> {
   const runtime = context.runtime(linkId)
   const link = context.desired.link(linkId)
   if (!runtime?.status || !link) return 'the link is not running'

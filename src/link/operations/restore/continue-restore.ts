@@ -17,6 +17,21 @@ import { cutTails, exportPaths } from './cut-tails.ts'
 import { finishGivingUp, giveUpRestore } from './give-up-restore.ts'
 import { planRestore } from './plan-restore.ts'
 
+export type RestoreContext = Pick<
+  OperationContext,
+  | 'desired'
+  | 'journal'
+  | 'changes'
+  | 'linkChanges'
+  | 'destination'
+  | 'tailExports'
+  | 'incidents'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'published'
+>
+
 /** What was decided to be cut. */
 export interface DecidedRestore {
   readonly cuts: readonly CutRecord[]
@@ -27,7 +42,7 @@ export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
   stopping === undefined && (state === 'PENDING_SETUP_FOR_RESTORE' || state === 'PENDING_RESTORE')
 
 /** Called inside the mirror's queue. Rejects with the reason that stands in the way now; then it is tried again. */
-export async function continueRestore(context: OperationContext, id: MirrorId, phase: Phase): Promise<void> {
+export async function continueRestore(context: RestoreContext, id: MirrorId, phase: Phase): Promise<void> {
   const record = context.desired.mirror(id.linkId, id.mirrorTopic)
   if (!record || record.topicId !== (id.topicId ?? record.topicId) || !isRestoring(record)) return
   try {
@@ -45,7 +60,7 @@ export async function continueRestore(context: OperationContext, id: MirrorId, p
  * From the first durable record on nobody writes the topic: where its counterpart parts from it is found once more, and durable
  * when this resolves. Where it cannot be restored, it becomes what it was before, and this rejects with MIRROR_CANNOT_RESTORE.
  */
-export async function decideRestore(context: OperationContext, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
+export async function decideRestore(context: RestoreContext, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
   const { topicId, linkId, mirrorTopic } = context.changes.current(id)
   const link = context.desired.link(linkId)
   const topic = context.destination.topicById(topicId)
@@ -81,7 +96,7 @@ export async function decideRestore(context: OperationContext, id: MirrorId, pha
 }
 
 /** Whoever was about to be reversed stays closed. */
-async function stayAsBefore(context: OperationContext, id: MirrorId, reason: string): Promise<void> {
+async function stayAsBefore(context: RestoreContext, id: MirrorId, reason: string): Promise<void> {
   const { changes } = context
   if (changes.current(id).reversal) await changes.transition(id, { event: 'peerReverses', reason })
   else await giveUpRestore(context, id, reason)
@@ -91,7 +106,7 @@ async function stayAsBefore(context: OperationContext, id: MirrorId, reason: str
 const starts = ({ startOffsets }: MirrorRecord, cuts: readonly CutRecord[]): number[] =>
   cuts.map(({ partition }) => startOffsets[partition] ?? 0)
 
-async function finishRestore(context: OperationContext, id: MirrorId, phase: Phase): Promise<void> {
+async function finishRestore(context: RestoreContext, id: MirrorId, phase: Phase): Promise<void> {
   const record = context.changes.current(id)
   if (record.state !== 'PENDING_RESTORE' || !record.restore) return
   const { paused, cuts } = record.restore
@@ -116,7 +131,7 @@ function listed(texts: readonly string[]): string {
 
 export const sum = (cuts: readonly CutRecord[]): number => cuts.reduce((total, { messages }) => total + messages, 0)
 
-async function tellReason(context: OperationContext, id: MirrorId, reason: string): Promise<void> {
+async function tellReason(context: RestoreContext, id: MirrorId, reason: string): Promise<void> {
   const record = context.desired.mirror(id.linkId, id.mirrorTopic)
   if (!record || !isRestoring(record) || record.reason === reason) return
   await context.changes.update(id, current => (isRestoring(current) ? { ...current, reason } : current))

@@ -9,10 +9,12 @@ import type { Phase } from '../../state/phases.ts'
 import type { CutRecord, MirrorRecord } from '../../state/records/mirror-record.ts'
 import { beginSourceEpochs } from '../../tasks/reversal/begin-source-epochs.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'journal' | 'destination' | 'tailExports' | 'clock'>
+
 /** Partitions that are cut at the same time. */
 const parallel = 4
 
-export async function cutTails(context: OperationContext, record: MirrorRecord, phase: Phase): Promise<void> {
+export async function cutTails(context: Context, record: MirrorRecord, phase: Phase): Promise<void> {
   const truncated = await mapBounded(record.restore?.cuts ?? [], parallel, async cut => {
     const log = await context.destination.openNodeLog(record.topicId, cut.partition)
     if (log.state().logEndOffset > cut.offset) {
@@ -30,7 +32,7 @@ export async function cutTails(context: OperationContext, record: MirrorRecord, 
 }
 
 /** Where what was cut off can be found. */
-export function exportPaths({ tailExports }: OperationContext, record: MirrorRecord): string[] {
+export function exportPaths({ tailExports }: Pick<OperationContext, 'tailExports'>, record: MirrorRecord): string[] {
   const tails = (record.restore?.cuts ?? []).flatMap(cut => exportedTail(record, cut) ?? [])
   return tailExports ? tails.map(tail => tailExports.pathOf(tail)) : []
 }

@@ -6,8 +6,10 @@
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'logger'>
+
 /** Called inside the mirror's queue. Where the write fence has to come off first, that is tried again until it has. */
-export async function giveUpRestore(context: OperationContext, id: MirrorId, reason: string): Promise<void> {
+export async function giveUpRestore(context: Context, id: MirrorId, reason: string): Promise<void> {
   if ((await decideToGiveUp(context, id, reason)) === 'fenced') await finishGivingUp(context, id)
 }
 
@@ -16,7 +18,7 @@ export async function giveUpRestore(context: OperationContext, id: MirrorId, rea
  * `finishGivingUp` does. `too-late`: cuts have been decided meanwhile, and nothing was changed.
  */
 export async function decideToGiveUp(
-  context: OperationContext,
+  context: Pick<OperationContext, 'changes' | 'destination'>,
   id: MirrorId,
   reason: string,
 ): Promise<'ordinary' | 'fenced' | 'too-late'> {
@@ -34,7 +36,7 @@ export async function decideToGiveUp(
 }
 
 /** Called inside the mirror's queue. Rejects with what is in the way; may be repeated. */
-export async function finishGivingUp(context: OperationContext, id: MirrorId): Promise<void> {
+export async function finishGivingUp(context: Context, id: MirrorId): Promise<void> {
   const { changes, desired, destination, logger } = context
   const record = desired.mirror(id.linkId, id.mirrorTopic)
   if (record?.restore?.givenUp === undefined) return

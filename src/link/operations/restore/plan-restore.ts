@@ -17,6 +17,8 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { CutRecord } from '../../state/records/mirror-record.ts'
 import { recordedEnds } from './recorded-ends.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime'>
+
 /** Partitions that are looked at at the same time. */
 const parallel = 8
 
@@ -31,7 +33,7 @@ export interface RestorePlan {
 
 /** Changes nothing. Throws MIRROR_CANNOT_RESTORE with the reason, SOURCE_NOT_AVAILABLE, MIRROR_LOOP. */
 export async function planRestore(
-  context: OperationContext,
+  context: Context,
   link: LinkRecord,
   { name, phase }: { readonly name: string; readonly phase: Phase },
 ): Promise<RestorePlan> {
@@ -84,7 +86,7 @@ const behindBarriers = (source: BothCopies['source'], { barrier }: Phase): BothC
 type Refuse = (reason: string) => Error
 
 function localTopic(
-  { destination, desired }: OperationContext,
+  { destination, desired }: Context,
   link: LinkRecord,
   { name, refuse }: { readonly name: string; readonly refuse: Refuse },
 ): DestinationTopic {

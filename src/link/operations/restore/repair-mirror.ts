@@ -19,10 +19,15 @@ import type { CutRecord, RestoreRecord } from '../../state/records/mirror-record
 import { type DecidedRestore, sum } from './continue-restore.ts'
 import { exportPaths } from './cut-tails.ts'
 
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'operations' | 'destination' | 'tailExports' | 'clock' | 'runtime' | 'reconcile'
+>
+
 const parallel = 8
 
 /** Resolves when the truncation offsets are durable. The reconciler exports the records and truncates the logs. */
-export async function repairMirror(context: OperationContext, id: MirrorId, paused: boolean): Promise<DecidedRestore> {
+export async function repairMirror(context: Context, id: MirrorId, paused: boolean): Promise<DecidedRestore> {
   const { topicId, stateEpoch } = context.changes.current(id)
   const { cuts, warnings } = await planRepair(context, id)
   const plan = context.destination.fence.plan(topicId)
@@ -39,7 +44,7 @@ export async function repairMirror(context: OperationContext, id: MirrorId, paus
   return { cuts, warnings: [...warnings, ...paths.map(path => `The link coordinator exports the records to ${path}`)] }
 }
 
-export async function previewRepair(context: OperationContext, id: MirrorId): Promise<DecidedRestore> {
+export async function previewRepair(context: Context, id: MirrorId): Promise<DecidedRestore> {
   const { cuts, warnings } = await planRepair(context, id)
   return {
     cuts,
@@ -48,7 +53,7 @@ export async function previewRepair(context: OperationContext, id: MirrorId): Pr
 }
 
 /** Only partitions with foreign batches are truncated. The others may still be mirroring. */
-async function planRepair(context: OperationContext, id: MirrorId): Promise<DecidedRestore> {
+async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestore> {
   const { desired, destination } = context
   const record = assertTransition(context, id, 'restore')
   if (!context.tailExports) throw refusal(id, 'this node cannot export records')

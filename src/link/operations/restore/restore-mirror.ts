@@ -10,9 +10,12 @@ import type { Phase, Phases } from '../../state/phases.ts'
 import type { CutRecord, MirrorRecord, RestoreRecord } from '../../state/records/mirror-record.ts'
 import { entryState } from '../../state/transition.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
+import type { RestoreContext } from './continue-restore.ts'
 import { type DecidedRestore, decideRestore, sum } from './continue-restore.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
+
+type Context = RestoreContext & Pick<OperationContext, 'operations' | 'topicConfigs' | 'chains' | 'reconcile'>
 
 export interface RestoreOptions {
   readonly phases: Phases
@@ -26,11 +29,7 @@ export interface RestoreOptions {
  * Resolves when it is decided, durably, what is cut off; the rest goes on without anybody waiting. Rejects with
  * MIRROR_CANNOT_RESTORE, having changed nothing that stays, or with MIRROR_BUSY: then it was accepted and is continued.
  */
-export async function restoreMirror(
-  context: OperationContext,
-  id: MirrorId,
-  options: RestoreOptions,
-): Promise<VerbResult> {
+export async function restoreMirror(context: Context, id: MirrorId, options: RestoreOptions): Promise<VerbResult> {
   if (hasFailed(context, id)) return resultOf(await repairMirror(context, id, options.paused ?? false))
   if (options.exportDivergent && !context.tailExports)
     throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: 'this node cannot export records' })
@@ -49,19 +48,15 @@ export async function restoreMirror(
 }
 
 /** What a restore would cut off now; changes nothing. */
-export async function previewRestore(
-  context: OperationContext,
-  id: MirrorId,
-  { phases }: RestoreOptions,
-): Promise<VerbResult> {
+export async function previewRestore(context: Context, id: MirrorId, { phases }: RestoreOptions): Promise<VerbResult> {
   if (hasFailed(context, id)) return resultOf(await previewRepair(context, id))
   return resultOf(await phases.run(phase => prepare(context, id, phase)))
 }
 
-const hasFailed = ({ desired }: OperationContext, { linkId, mirrorTopic }: MirrorId): boolean =>
+const hasFailed = ({ desired }: Context, { linkId, mirrorTopic }: MirrorId): boolean =>
   desired.mirror(linkId, mirrorTopic)?.state === 'FAILED'
 
-async function prepare(context: OperationContext, id: MirrorId, phase: Phase): Promise<RestorePlan> {
+async function prepare(context: Context, id: MirrorId, phase: Phase): Promise<RestorePlan> {
   const link = context.desired.link(id.linkId)
   if (!link) throw linkError('LINK_NOT_FOUND', { link: id.linkId })
   assertRestorable(context, id)
@@ -69,7 +64,7 @@ async function prepare(context: OperationContext, id: MirrorId, phase: Phase): P
 }
 
 /** The record that becomes a mirror again; undefined = there is none of the topic that has the name now. */
-function assertRestorable(context: OperationContext, id: MirrorId): MirrorRecord | undefined {
+function assertRestorable(context: Context, id: MirrorId): MirrorRecord | undefined {
   const record = context.desired.mirror(id.linkId, id.mirrorTopic)
   const topic = context.destination.topic(id.mirrorTopic)
   if (!record || (topic && record.topicId !== topic.topicId)) return undefined
@@ -79,7 +74,7 @@ function assertRestorable(context: OperationContext, id: MirrorId): MirrorRecord
 }
 
 async function accept(
-  context: OperationContext,
+  context: Context,
   id: MirrorId,
   { found, options }: { readonly found: RestorePlan; readonly options: RestoreOptions },
 ): Promise<void> {
@@ -127,7 +122,7 @@ function closedFor(
   }
 }
 
-async function decide(context: OperationContext, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
+async function decide(context: Context, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
   try {
     return await decideRestore(context, id, phase)
   } catch (error) {

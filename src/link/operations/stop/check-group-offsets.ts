@@ -10,7 +10,10 @@ import { placeText } from '../../tasks/groups/plan-group.ts'
 const TIMEOUT_MS = 800
 
 /** Marks offsets that were deleted or changed since the last round as STALE. Groups that do not respond stay as they are. */
-export async function checkGroupOffsets(context: OperationContext, linkId: Uuid): Promise<void> {
+export async function checkGroupOffsets(
+  context: Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime'>,
+  linkId: Uuid,
+): Promise<void> {
   const { desired, destination, clock } = context
   const states = context.runtime(linkId)?.groupStates
   if (!states) return

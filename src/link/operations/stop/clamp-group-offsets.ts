@@ -14,6 +14,8 @@ import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
 import { clampedOffset, placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'clock' | 'logger' | 'runtime'>
+
 /** A group that has to be clamped and cannot be holds up a stop so long at most, all groups together. */
 const patienceMs = 5000
 
@@ -27,7 +29,7 @@ interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic'> {
  * keeps failing is logged and does not block the stop.
  */
 export async function clampGroupOffsets(
-  context: OperationContext,
+  context: Context,
   mirrors: readonly StoppedMirror[],
 ): Promise<Promise<unknown>[]> {
   const { desired, clock, logger } = context
@@ -83,7 +85,7 @@ interface Clamp {
 }
 
 /** A group is of one kind; of another one it has no offsets. */
-async function clampEither(context: OperationContext, clamp: Clamp): Promise<number> {
+async function clampEither(context: Context, clamp: Clamp): Promise<number> {
   let count = 0
   for (const kind of [consumerGroupKind, shareGroupKind])
     if (kind.missingHere(context.destination) === undefined) count += await clampGroup(context, { ...clamp, kind })
@@ -92,7 +94,7 @@ async function clampEither(context: OperationContext, clamp: Clamp): Promise<num
 
 /** Resolves to the number of offsets that were set. Durable in the link's record before they are committed, as in every sync. */
 async function clampGroup(
-  { desired, destination, linkChanges }: OperationContext,
+  { desired, destination, linkChanges }: Context,
   { linkId, group, endOf, kind }: Clamp & { readonly kind: GroupKind },
 ): Promise<number> {
   const written = desired.groupOffsets(linkId, group)

@@ -18,6 +18,8 @@ import { holdsSourceLog, localMirrors } from '../../tasks/groups/synced-topics.t
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'clock' | 'logger' | 'runtime'>
+
 /** A source that has not responded by then counts as dead. */
 const FIRST_RESPONSE_MS = 800
 /** The limit for a source that responds. A sync takes about five round trips. */
@@ -29,7 +31,7 @@ type RowReport = (row: AlterMirrorRow) => AlterMirrorRow
 
 /** Syncs the offsets of these topics. It must finish before their failover is accepted, which ends all syncs. */
 export async function syncOffsetsForFailover(
-  context: OperationContext,
+  context: Context,
   link: LinkRecord,
   topics: readonly string[],
 ): Promise<RowReport> {
@@ -65,7 +67,7 @@ export async function syncOffsetsForFailover(
 
 /** Reports how the groups stand now, within the same time limits. It commits nothing. */
 export async function previewOffsetsForFailover(
-  context: OperationContext,
+  context: Context,
   link: LinkRecord,
   topics: readonly string[],
 ): Promise<RowReport> {
@@ -107,7 +109,7 @@ const REPROCESSING =
   'Consumers resume from the last synced offsets and process later records again, even with exactly-once semantics.'
 
 /** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
-function scopeOf(context: OperationContext, { linkId }: LinkRecord, topics: readonly string[]) {
+function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly string[]) {
   const { source, configs, groupStates } = context.runtime(linkId) ?? {}
   const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
   if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
@@ -118,7 +120,7 @@ function scopeOf(context: OperationContext, { linkId }: LinkRecord, topics: read
 
 /** Runs `work` for each kind of group within both time limits. Resolves to the first problem, if there is one. */
 async function whileSourceResponds(
-  { clock }: OperationContext,
+  { clock }: Context,
   { source, mirrors, partsOf }: NonNullable<ReturnType<typeof scopeOf>>,
   work: (parts: GroupOffsetsParts) => Promise<void>,
 ): Promise<string | undefined> {

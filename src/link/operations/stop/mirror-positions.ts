@@ -8,7 +8,10 @@ import { partitionReportOf } from '../../views/lag-view.ts'
 /** What a verb did to one topic, or would do. */
 export type VerbResult = Omit<AlterMirrorRow, 'mirrorTopicName' | 'errorCode' | 'errorMessage' | 'lags'>
 
-export function mirrorPositions(context: OperationContext, id: MirrorId): VerbResult {
+export function mirrorPositions(
+  context: Pick<OperationContext, 'changes' | 'destination' | 'nodes' | 'clock' | 'runtime'>,
+  id: MirrorId,
+): VerbResult {
   const record = context.changes.current(id)
   const partitions = record.startOffsets.map((_, partition) => {
     const report = partitionReportOf(context, record, partition)

@@ -22,6 +22,20 @@ import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { type OpenedLog, resetProducers, unprotectedProducers } from './reset-producers.ts'
 
+export type StopContext = Pick<
+  OperationContext,
+  | 'desired'
+  | 'changes'
+  | 'linkChanges'
+  | 'destination'
+  | 'topicConfigs'
+  | 'nodes'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'undisturbed'
+>
+
 /** What is on its way to followers has this time to arrive; then the caller is told, and tries again. */
 const replicationMs = 10_000
 
@@ -55,7 +69,7 @@ interface StopPhase extends Phase {
 type TopicMirrorId = Required<MirrorId>
 
 /** Runs the steps from `stopping` (durable) to STOPPED (durable). All mirrors of the set belong to one link. */
-export async function stopMirror(context: OperationContext, mirror: MirrorId, phase: StopPhase): Promise<StopReport> {
+export async function stopMirror(context: StopContext, mirror: MirrorId, phase: StopPhase): Promise<StopReport> {
   const { topicId, stopping: begun } = context.changes.current(mirror)
   const id = { ...mirror, topicId }
   // Once it may have been handed over, the log may hold what clients wrote.
@@ -85,11 +99,7 @@ export async function stopMirror(context: OperationContext, mirror: MirrorId, ph
 }
 
 /** Everything that is done with the log while it is still a mirror's. Resolves when it is durable that no more will be. */
-async function prepareHandOver(
-  context: OperationContext,
-  id: TopicMirrorId,
-  phase: StopPhase,
-): Promise<HandOverRecord> {
+async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: StopPhase): Promise<HandOverRecord> {
   const { topicId } = id
   const { fence } = context.destination
   await phase.begin('stop fetching')
@@ -204,7 +214,10 @@ export async function retentionAtRisk(
 }
 
 /** The logs of the partitions that still belong to the mirror, wherever they are led. */
-export function openEndingLogs({ destination, desired }: OperationContext, record: MirrorRecord): Promise<OpenedLog[]> {
+export function openEndingLogs(
+  { destination, desired }: Pick<OperationContext, 'desired' | 'destination'>,
+  record: MirrorRecord,
+): Promise<OpenedLog[]> {
   const { topicId, startOffsets } = record
   const partitions = [...startOffsets.keys()].filter(partition => !destination.fence.isTakenAway(topicId, partition))
   const disturbed = new Set(disturbedPartitions(record))
@@ -220,7 +233,7 @@ export function openEndingLogs({ destination, desired }: OperationContext, recor
  * A Kafka leader cannot write reset markers, so this node tries to take the leadership if any are needed. The attempt
  * is bounded: a failover does not wait for a large partition to be copied.
  */
-async function takeOverLogs(context: OperationContext, record: MirrorRecord): Promise<OpenedLog[]> {
+async function takeOverLogs(context: StopContext, record: MirrorRecord): Promise<OpenedLog[]> {
   const { destination, logger } = context
   const logs = await openEndingLogs(context, record)
   // Clients may be writing to a partition that an operator has reassigned. It must not be fenced again.
@@ -254,7 +267,7 @@ async function replicated(
 }
 
 async function recordHandOver(
-  context: OperationContext,
+  context: StopContext,
   id: TopicMirrorId,
   handOver: HandOverRecord,
 ): Promise<HandOverRecord> {
@@ -271,7 +284,7 @@ function overlaps(stopPoints: readonly StopPointRecord[]): string {
 }
 
 /** Before the fence drops, or retention could be first. Whoever wants the old values back removes the overrides. */
-async function keepRetention({ topicConfigs }: OperationContext, topicId: MirrorRecord['topicId']): Promise<void> {
+async function keepRetention({ topicConfigs }: StopContext, topicId: MirrorRecord['topicId']): Promise<void> {
   const wanted = ['retention.ms', 'retention.bytes'].filter(key => {
     const config = topicConfigs.of(topicId, key)
     return config !== undefined && config.value !== '-1'
@@ -280,7 +293,7 @@ async function keepRetention({ topicConfigs }: OperationContext, topicId: Mirror
 }
 
 /** Once: what was recorded before a crash stays, since nothing has been mirrored after it. */
-async function recordStopPoints(context: OperationContext, id: MirrorId, logs: readonly OpenedLog[]): Promise<void> {
+async function recordStopPoints(context: StopContext, id: MirrorId, logs: readonly OpenedLog[]): Promise<void> {
   await context.changes.update(id, record => {
     if (record.stopPoints.length > 0) return record
     return { ...record, stopPoints: logs.map(opened => stopPoint(context, record, opened)) }
@@ -288,7 +301,7 @@ async function recordStopPoints(context: OperationContext, id: MirrorId, logs: r
 }
 
 /** What a stop at this moment would record for one partition. */
-export function stopPoint(context: OperationContext, record: MirrorRecord, opened: OpenedLog): StopPointRecord {
+export function stopPoint(context: StopContext, record: MirrorRecord, opened: OpenedLog): StopPointRecord {
   return stopPointOf(context, record, { ...opened, report: partitionReportOf(context, record, opened.partition) })
 }
 

@@ -14,6 +14,8 @@ import { PatientSource } from './patient-source.ts'
 import { ReadPace } from './read-pace.ts'
 import { type PartitionVerdict, type VerifiedMirror, verifyPartition } from './verify-partition.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'topicConfigs' | 'clock' | 'random' | 'runtime'>
+
 type PartitionState = VerificationView['topics'][number]['partitions'][number]['state']
 
 interface VerifiedPartition {
@@ -40,7 +42,7 @@ export interface VerificationOptions {
   readonly request: VerifyRequest
   /** Partitions of all verifications that are compared at the same time. */
   readonly slots: ByteBudget
-  readonly context: OperationContext
+  readonly context: Context
 }
 
 /** Bytes per second read from the source unless asked otherwise: a fraction of what mirroring does on a slow machine. */

@@ -7,6 +7,8 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { Verification } from './verification.ts'
 
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'topicConfigs' | 'clock' | 'random' | 'runtime'>
+
 /** Verifications that run at the same time. */
 const runningMax = 8
 /** Verifications that are kept after their end. */
@@ -15,12 +17,12 @@ const endedMax = 20
 const partitionsMax = 4
 
 export class Verifications implements VerificationsApi {
-  readonly #context: OperationContext
+  readonly #context: Context
   readonly #slots = new ByteBudget(partitionsMax)
   /** In the order in which they began. */
   readonly #all = new Map<string, Verification>()
 
-  constructor(context: OperationContext) {
+  constructor(context: Context) {
     this.#context = context
   }
 

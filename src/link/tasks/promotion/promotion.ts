@@ -16,7 +16,9 @@ import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { lookAtMirror, type MirrorLook } from './mirror-look.ts'
 import { type PromotionUnit, promotionUnits } from './promotion-units.ts'
 
-export interface PromotionParts extends EngineParts, FinalSyncParts {
+type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock'>
+
+export interface PromotionParts extends Parts, FinalSyncParts {
   readonly link: FinalSyncParts['link'] & {
     readonly linkId: MirrorRecord['linkId']
     readonly source: SourceCluster

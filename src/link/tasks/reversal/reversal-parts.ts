@@ -11,7 +11,22 @@ import type { MirrorRecord, ReversalRecord } from '../../state/records/mirror-re
 import type { EngineParts } from '../engine-parts.ts'
 import type { SettledParts } from '../groups/settle-groups.ts'
 
-export interface ReversalParts extends EngineParts, Pick<SettledParts, 'runtime'> {
+export type ReversalNeeds = Pick<
+  EngineParts,
+  | 'desired'
+  | 'journal'
+  | 'changes'
+  | 'linkChanges'
+  | 'operations'
+  | 'destination'
+  | 'topicConfigs'
+  | 'incidents'
+  | 'reverseTransactionWaitMs'
+  | 'clock'
+  | 'logger'
+>
+
+export interface ReversalParts extends ReversalNeeds, Pick<SettledParts, 'runtime'> {
   readonly link: LinkRecord
   readonly source: SourceCluster
   /** A mirror has everything, and is PENDING_STOPPED from here on. */

@@ -15,7 +15,6 @@ import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { mirrorQueue } from '../../state/mirror-queue.ts'
 import { Phases } from '../../state/phases.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import type { EngineParts } from '../engine-parts.ts'
 import type { MirrorLook } from '../promotion/mirror-look.ts'
 import { type SyncTask, taskErrorOf } from '../sync-task.ts'
 import {
@@ -27,6 +26,7 @@ import {
   noteFollowed,
   walkMirror,
 } from './mirror-side.ts'
+import type { ReversalNeeds } from './reversal-parts.ts'
 import { peerProblem, type ReversalParts, tell, topicOf } from './reversal-parts.ts'
 import { followPeer, walkSource } from './source-side.ts'
 
@@ -48,7 +48,7 @@ export interface ReversedLink {
 }
 
 /** One round over the topics of a link. Resolves to what did not work. */
-export async function reverseMirrors(engine: EngineParts, of: ReversedLink): Promise<readonly TaskError[]> {
+export async function reverseMirrors(engine: ReversalNeeds, of: ReversedLink): Promise<readonly TaskError[]> {
   const { desired, destination } = engine
   const { linkId, source, status, configs } = of
   const link = desired.link(linkId)
