@@ -1,9 +1,17 @@
 /** Controller commands for one topic, partition or ACL. Concurrent calls share a request, and each gets its own result. */
+
 import { Batcher } from '../core/batcher.ts'
 import { chunksOf } from '../core/chunks.ts'
 import type { AclEntry } from '../metadata/acl.ts'
 import type { ClusterCommands, NamedPartition, Reassignment } from '../metadata/cluster-commands.ts'
-import type { ApiError, ConfigAlteration, Controller, CreatedTopic, NewTopic } from '../metadata/controller-port.ts'
+import type {
+  ApiError,
+  ConfigAlteration,
+  Controller,
+  CreatedTopic,
+  NewTopic,
+  PartitionGrowth,
+} from '../metadata/controller-port.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
 
@@ -49,6 +57,12 @@ export function topicCreations(
     sizeOf: ({ partitions, assignments, configs }) => 1 + Math.max(partitions, assignments.size) + configs.size,
   })
 }
+
+export const topicGrowths = (controller: Pick<Controller, 'createPartitions'>): Command<PartitionGrowth> =>
+  batched<PartitionGrowth, ApiError & { readonly name: string }>(
+    topics => controller.createPartitions(topics, { validateOnly: false }),
+    { keyOf: ({ name }) => name, sizeOf: ({ newCount }) => newCount },
+  )
 
 export function configAlterations(controller: Pick<Controller, 'incrementalAlterConfigs'>): AlterTopicConfigs {
   const alter = batched<ConfigAlteration, ApiError & Pick<ConfigAlteration, 'resource'>>(

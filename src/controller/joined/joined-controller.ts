@@ -16,8 +16,9 @@ import type {
 } from '../../metadata/controller-port.ts'
 import { type ConfigResource, ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
 import { explained, type NeededRight } from '../../metadata/missing-right.ts'
+import type { CallableApi } from '../../network/broker-connection.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
-import { CreateTopicsApi, type CreateTopicsResponse } from '../../protocol/messages/19-create-topics.ts'
+import { CreateTopicsApi } from '../../protocol/messages/19-create-topics.ts'
 import { DeleteTopicsApi } from '../../protocol/messages/20-delete-topics.ts'
 import { CreatePartitionsApi } from '../../protocol/messages/37-create-partitions.ts'
 import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
@@ -87,35 +88,20 @@ export class JoinedController implements Controller {
       })),
       configs: [...configs].map(([name, value]) => ({ name, value })),
     }))
-    const { questions, observer, cordonLift } = this.#options
-    const results = new Map<string, CreateTopicsResponse['topics'][number]>()
-    // A request can succeed in part, so a retry names only the topics that a cordon has rejected.
-    const send = async (): Promise<number> => {
-      const pending = asked.filter(({ name }) => {
-        const result = results.get(name)
-        return !result || isCordonRejection(result)
-      })
-      const { response, epoch } = await questions.ask(
-        CreateTopicsApi,
-        { topics: pending, timeoutMs: COMMAND_MS, validateOnly },
-        { codes: ({ topics }) => codesOf(topics), repeatable: validateOnly, waitMs: validateOnly ? 0 : COMMAND_MS },
-      )
-      for (const result of response.topics) results.set(result.name, result)
-      return epoch
-    }
     const brokerIds = topics.flatMap(({ assignments }) => [...assignments.values()].flat())
-    const epoch = await (cordonLift?.around(send, { brokerIds, errorsOf: () => [...results.values()] }) ?? send())
-    if (!validateOnly) await observer.reached(epoch)
-    return [...results.values()].map(
-      ({ name, topicId, numPartitions: partitions, replicationFactor, configs, ...told }) => ({
-        ...explained(errorOf(told), { operation: 'CREATE', resource: 'TOPIC', name: name ?? '' }),
-        name,
-        topicId,
-        partitions,
-        replicationFactor,
-        configs: new Map((configs ?? []).flatMap(({ name, value }) => (value === null ? [] : [[name, value]]))),
-      }),
-    )
+    const results = await this.#assign(CreateTopicsApi, asked, {
+      brokerIds,
+      validateOnly,
+      resultsOf: ({ topics }) => topics,
+    })
+    return results.map(({ name, topicId, numPartitions: partitions, replicationFactor, configs, ...told }) => ({
+      ...explained(errorOf(told), { operation: 'CREATE', resource: 'TOPIC', name: name ?? '' }),
+      name,
+      topicId,
+      partitions,
+      replicationFactor,
+      configs: new Map((configs ?? []).flatMap(({ name, value }) => (value === null ? [] : [[name, value]]))),
+    }))
   }
 
   async deleteTopics(
@@ -164,13 +150,48 @@ export class JoinedController implements Controller {
       count,
       assignments: assignments?.map(brokerIds => ({ brokerIds: [...brokerIds] })) ?? null,
     }))
-    const { results } = await this.#forwarding.changeUnless(validateOnly, CreatePartitionsApi, {
-      assignment: { brokerIds: brokersOfSingle(topics), errorsOf: ({ results }) => results },
-      request: { topics: asked, timeoutMs: COMMAND_MS, validateOnly },
-      codes: ({ results }) => codesOf(results),
-      repeatable: validateOnly,
+    const brokerIds = topics.flatMap(({ assignments }) => assignments?.flat() ?? [])
+    const results = await this.#assign(CreatePartitionsApi, asked, {
+      brokerIds,
+      validateOnly,
+      resultsOf: ({ results }) => results,
     })
     return results.map(told => explained(told, { operation: 'ALTER', resource: 'TOPIC', name: told.name }))
+  }
+
+  /** A request that assigns replicas can succeed in part, so a retry names only the topics that a cordon has rejected. */
+  async #assign<Topic extends { readonly name: string }, Response, Result extends ApiError & { readonly name: string }>(
+    api: CallableApi<{ topics: NoInfer<Topic>[]; timeoutMs: number; validateOnly: boolean }, Response>,
+    topics: readonly Topic[],
+    options: {
+      brokerIds: readonly number[]
+      validateOnly: boolean
+      resultsOf: (response: Response) => readonly Result[]
+    },
+  ): Promise<Result[]> {
+    const { brokerIds, validateOnly, resultsOf } = options
+    const { questions, observer, cordonLift } = this.#options
+    const results = new Map<string, Result>()
+    const send = async (): Promise<number> => {
+      const pending = topics.filter(({ name }) => {
+        const result = results.get(name)
+        return !result || isCordonRejection(result)
+      })
+      const { response, epoch } = await questions.ask(
+        api,
+        { topics: pending, timeoutMs: COMMAND_MS, validateOnly },
+        {
+          codes: response => codesOf(resultsOf(response)),
+          repeatable: validateOnly,
+          waitMs: validateOnly ? 0 : COMMAND_MS,
+        },
+      )
+      for (const result of resultsOf(response)) results.set(result.name, result)
+      return epoch
+    }
+    const epoch = await (cordonLift?.around(send, { brokerIds, errorsOf: () => [...results.values()] }) ?? send())
+    if (!validateOnly) await observer.reached(epoch)
+    return [...results.values()]
   }
 
   /** Compare-and-set: what was carried out already is refused the second time, and the image says which it was. */
@@ -232,10 +253,6 @@ function configRight(type: number): Pick<NeededRight, 'resource'> {
   if (type === ConfigResourceType.TOPIC) return { resource: 'TOPIC' }
   return { resource: type === ConfigResourceType.GROUP ? 'GROUP' : 'CLUSTER' }
 }
-
-/** A request for several topics may succeed in part and cannot be sent again, so callers assign one topic at a time. */
-const brokersOfSingle = (topics: readonly PartitionGrowth[]): number[] =>
-  topics.length === 1 ? [...(topics[0]?.assignments?.values() ?? [])].flat() : []
 
 const codesOf = (answers: readonly { readonly errorCode: number }[]): number[] =>
   answers.map(({ errorCode }) => errorCode)
