@@ -15,6 +15,8 @@ export interface BrokerSettings {
   readonly fetchBytesMax: number
   /** `max.incremental.fetch.session.cache.slots` */
   readonly fetchSessionSlots: number
+  /** `replica.lag.time.max.ms` */
+  readonly followerLagMaxMs: number
   /** `max.request.partition.size.limit`: partitions in one DescribeTopicPartitions answer. */
   readonly describedPartitionsMax: number
   /** `quota.window.*`, `controller.quota.window.*` */
@@ -31,6 +33,7 @@ export const brokerSettings = (file: ReadonlyMap<string, string>): BrokerSetting
   deleteTopics: flag(file.get('delete.topic.enable'), true),
   fetchBytesMax: Number(file.get('fetch.max.bytes') ?? 57_671_680),
   fetchSessionSlots: Number(file.get('max.incremental.fetch.session.cache.slots') ?? 1000),
+  followerLagMaxMs: Number(file.get('replica.lag.time.max.ms') ?? 30_000),
   describedPartitionsMax: Number(file.get('max.request.partition.size.limit') ?? 2000),
   quotaWindows: {
     windows: sampleWindows(file, 'quota.window'),

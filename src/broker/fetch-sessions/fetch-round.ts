@@ -25,6 +25,8 @@ export interface ToldAnswers {
 }
 
 export interface FetchRound {
+  /** Present in an incremental fetch. */
+  readonly session?: FetchSession
   /** In the order in which they are read. */
   readonly wanted: readonly WantedPartition[]
   /** Given an answer for each wanted partition; to be called once. */
@@ -101,6 +103,7 @@ function nextOfSession(session: FetchSession): FetchRound {
   // Another connection may use the session meanwhile.
   const errorCode = () => (session.epoch === expectedEpoch ? ErrorCode.NONE : ErrorCode.INVALID_FETCH_SESSION_EPOCH)
   return {
+    session,
     wanted: partitions,
     postpone: () => ({ errorCode: errorCode(), sessionId: session.id, told: [] }),
     conclude(answers) {

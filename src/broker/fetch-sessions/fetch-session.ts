@@ -1,4 +1,5 @@
 /** An incremental fetch session (KIP-227): the partitions that one client fetches over and over; kept by the session cache. */
+import type { IdleWatch } from './idle-watch.ts'
 import { type NamedPartition, partitionKey, SessionPartition, type WantedPartition } from './session-partition.ts'
 
 /** The epoch after the highest is 1: 0 starts a session. */
@@ -20,6 +21,7 @@ export class FetchSession {
   epoch = 1
   /** Size when it was last used, which is what evictions compare. */
   rankedSize: number
+  idle: IdleWatch | undefined
   /** In the order in which they are read: those that brought data last come last. */
   readonly #partitions = new Map<string, SessionPartition>()
 
@@ -48,7 +50,8 @@ export class FetchSession {
   }
 
   /** Takes over what a request changes: new partitions come last, those known keep their place. */
-  update(wanted: ReadonlyMap<string, WantedPartition>, forgotten: Iterable<NamedPartition>): void {
+  update(wanted: ReadonlyMap<string, WantedPartition>, forgotten: readonly NamedPartition[]): void {
+    if (wanted.size + forgotten.length > 0) this.idle?.end()
     for (const [key, one] of wanted) {
       const known = this.#partitions.get(key)
       if (known) known.asked = one.asked

@@ -10,6 +10,7 @@
  * request, `fetch.max.bytes` and the client's own pace allow, out of one budget of memory for all clients. Consumers need READ
  * on the topic, followers CLUSTER_ACTION. In a cluster with other brokers consumers may be sent to one of them (redirected-fetch.ts).
  */
+
 import { ZERO_UUID } from '../../core/uuid.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
@@ -21,6 +22,7 @@ import { type FetchedPartition, refusedFetch } from '../../replica/read-partitio
 import { allowed, allowedOnCluster, isEverythingAllowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
 import { type AnsweredPartition, beginRound, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
+import { IdleWatch } from '../fetch-sessions/idle-watch.ts'
 import { type PartitionAnswer, SessionPartition, type WantedPartition } from '../fetch-sessions/session-partition.ts'
 import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
 import { type RedirectedFetch, redirectedFetch } from '../redirected-fetch.ts'
@@ -49,11 +51,19 @@ export const fetch = handlerOf(FetchApi, {
     if ('errorCode' in round) return { throttleTimeMs: 0, errorCode: round.errorCode, responses: [] }
     if (replicaId >= 0) origin.throttle?.exempt()
     const readable = replicaId >= 0 ? readableByFollower(broker, origin) : readableByConsumer(broker, origin)
+    const { session } = round
+    const { clock, settings } = broker
+    const deadlineMs = clock.monotonicMs() + request.maxWaitMs
+    const idle = replicaId >= 0 && readable(undefined) ? session?.idle : undefined
+    if (idle && (await idle.lasts(request.maxWaitMs, origin.image))) {
+      const { errorCode, sessionId } = round.postpone()
+      return { throttleTimeMs: 0, errorCode, sessionId, responses: [] }
+    }
     const resolved = round.wanted.map(wanted => resolve(origin.image, wanted, readable))
     const redirected = replicaId === CONSUMER_REPLICA_ID ? redirectedOf(broker, request, { resolved, origin }) : NONE
     const targets = resolved.map(one => (redirected.has(one) ? undefined : one.target)).filter(one => one !== undefined)
     // Whoever is sent elsewhere need not wait for the others.
-    const maxWaitMs = redirected.size > 0 ? 0 : request.maxWaitMs
+    const maxWaitMs = redirected.size > 0 ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
     const fetched = (await readTargets(broker, request, { targets, origin, replicaId, maxWaitMs })).values()
     const endpoints = new Map<number, NodeEndpoint>()
     const { image } = broker.controller
@@ -67,6 +77,10 @@ export const fetch = handlerOf(FetchApi, {
     const bytes = answers.reduce((sum, { answer }) => sum + PARTITION_BYTES + (answer.records?.length ?? 0), 0)
     const mayAnswer = replicaId >= 0 || (origin.throttle?.mayFetch(bytes) ?? true)
     const { errorCode, sessionId, told } = mayAnswer ? round.conclude(answers) : round.postpone()
+    if (session && replicaId >= 0 && errorCode === ErrorCode.NONE) {
+      const follower = { replicaId, image: origin.image, clock, durationMs: settings.followerLagMaxMs / 4 }
+      session.idle = told.length === 0 ? IdleWatch.begin(broker.replicas, targets, follower) : undefined
+    }
     return {
       throttleTimeMs: 0,
       errorCode,
