@@ -5,7 +5,9 @@
  * `npm run bench:operations -- [--mode joined|standalone] [--topics N] [--partitions PER_TOPIC] [--groups N] [--rtt MS]
  * [--idle SECONDS] [--together] [--no-floor] [--profile FOLDER]`
  */
+
 import { deepStrictEqual, ok, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -13,6 +15,7 @@ import { fenceConfigs } from '../src/destination/joined/fence-values.ts'
 import { eventually } from '../test/eventually.ts'
 import { peakWhile } from '../test/hostile/node-memory.ts'
 import { JavaDriver } from '../test/java/driver.ts'
+import { quickJvm } from '../test/kafka/class-archive.ts'
 import { KafkaCluster } from '../test/kafka/cluster.ts'
 import { startJoinedNode } from '../test/kafka/joined-node.ts'
 import { LockstepNode } from '../test/lockstep-process.ts'
@@ -71,10 +74,16 @@ try {
 async function start(): Promise<World> {
   const version = '4.3.1'
   const properties = { 'broker.session.timeout.ms': '60000' }
-  const source = await startDistantSource(opened, { roundTripMs: Number(values.rtt), bytesPerSecond: 125e6 })
+  // A broker with 10,000 partitions does not fit in the heap that the tests use.
+  const jvmArguments = ['-Xms2g', '-Xmx2g', ...quickJvm, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
+  const source = await startDistantSource(
+    opened,
+    { roundTripMs: Number(values.rtt), bytesPerSecond: 125e6 },
+    { jvmArguments },
+  )
   const [host] = await Promise.all([
     values.mode === 'joined'
-      ? opened.add(KafkaCluster.start({ version, brokers: { combined: 1, more: 1 }, properties }))
+      ? opened.add(KafkaCluster.start({ version, brokers: { combined: 1, more: 1 }, properties, jvmArguments }))
       : undefined,
     fillSource(source.cluster.bootstrap),
   ])
@@ -135,6 +144,7 @@ async function measureLockstep({ source, host, node, java }: World): Promise<voi
     await enable('consumer.offset.sync.enable')
     await listed('/groups', groups)
   })
+  await timed('settling', pid, () => pause(Number(values.idle) * 1000))
   await timed('idle', pid, () => pause(Number(values.idle) * 1000))
   await timed('promote', pid, () => stop('promote', 0, half))
   source.cluster.node(1).freeze()
@@ -181,6 +191,7 @@ async function timed(name: string, pid: number | undefined, work: () => Promise<
 }
 
 async function printProfile(folder: string): Promise<void> {
+  writeFileSync(`${folder}/stretches.json`, JSON.stringify(Object.fromEntries(stretches)))
   for (const [name, stretch] of stretches) {
     console.log(`Profile of ${name}:`)
     for (const { where, share } of (await topSelfTimes(folder, [stretch])).slice(0, 12))

@@ -1,10 +1,11 @@
-/** Requests about topic configs and transactions, which every broker serves from its own state. */
+/** Requests about configs and transactions, which every broker serves from its own state. */
 import { DescribeConfigsApi, type DescribeConfigsResponse } from '../protocol/messages/32-describe-configs.ts'
 import { ListTransactionsApi, type ListTransactionsResponse } from '../protocol/messages/66-list-transactions.ts'
 import { checked } from './broker-error.ts'
 import type { Connection, SharedApi } from './shared-requests.ts'
 
 const TOPIC_RESOURCE = 2
+const BROKER_RESOURCE = 4
 
 export type TopicConfigResults = Map<string, DescribeConfigsResponse['results'][number]>
 
@@ -18,6 +19,18 @@ export async function describeConfigs(
   const resources = topics.map(resourceName => ({ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys }))
   const { response } = await connection.send(DescribeConfigsApi, { resources }, { signal })
   return new Map(response.results.map(result => [result.resourceName, result]))
+}
+
+/** The connection must lead to that broker. */
+export async function describeBrokerConfig(
+  connection: Connection,
+  brokerId: number,
+  key: string,
+): Promise<string | null> {
+  const resources = [{ resourceType: BROKER_RESOURCE, resourceName: String(brokerId), configurationKeys: [key] }]
+  const { response } = await connection.send(DescribeConfigsApi, { resources })
+  const { configs } = checked(`DescribeConfigs for broker ${brokerId}`, response.results[0])
+  return configs.find(({ name }) => name === key)?.value ?? null
 }
 
 export const describeConfig: SharedApi<{ topic: string; key: string }, string | null> = {

@@ -1,12 +1,13 @@
 /** What this cluster is to the link engine in both modes: topics, configs and ACLs through the Controller port, logs of the replica set. LocalDestination and JoinedDestination add what differs. */
 
 import { ByteBudget } from '../core/byte-budget.ts'
-import { messageOf } from '../core/errors.ts'
+import { messageOf, OperationalError } from '../core/errors.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type {
   AclBinding,
   AclRefusal,
   ClusterAcls,
+  CreateTopicFailure,
   CreateTopicResult,
   Destination,
   DestinationGroup,
@@ -20,7 +21,13 @@ import type {
   WriteFence,
 } from '../link/ports/index.ts'
 import { configLayers, effectiveTopicConfig } from '../metadata/config-resolution.ts'
-import type { Controller, CreatedTopic, ImageSubscriber, NewTopic } from '../metadata/controller-port.ts'
+import type {
+  Controller,
+  CreatedTopic,
+  ImageSubscriber,
+  NewTopic,
+  PartitionGrowth,
+} from '../metadata/controller-port.ts'
 import type { MetadataDelta } from '../metadata/metadata-delta.ts'
 import {
   ConfigResourceType,
@@ -33,7 +40,14 @@ import { topicConfigs } from '../metadata/topic-configs.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
 import { aclsOf, createAcls, deleteAcls } from './cluster-acls.ts'
-import { type AlterTopicConfigs, type Command, configAlterations, topicCreations } from './controller-batches.ts'
+import {
+  type AlterTopicConfigs,
+  type Command,
+  configAlterations,
+  requireSuccess,
+  topicCreations,
+  topicGrowths,
+} from './controller-batches.ts'
 import { LocalMirrorLog, type LogReclaim } from './mirror-log.ts'
 
 export interface ClusterDestinationOptions {
@@ -42,7 +56,7 @@ export interface ClusterDestinationOptions {
   readonly file: ReadonlyMap<string, string>
   readonly controller: Controller
   readonly replicas: Pick<ReplicaSet, 'lookup' | 'clock' | 'flushSoon' | 'storageFailed'>
-  readonly groupOffsetRetentionMs: number
+  readonly groupOffsetRetentionMs: () => number
   /** `authorizer.class.name` is set: ACLs have an effect. */
   readonly hasAuthorizer: boolean
 }
@@ -52,6 +66,13 @@ export type Assignments = ReadonlyMap<number, readonly number[]>
 
 /** Mirror logs that are flushed or given markers at the same time. */
 const DISK_SLOTS = 32
+
+/** The periodic tasks read a dozen configs of every mirror. This is valid while the image's topics and configs stay. */
+interface ConfigCache {
+  readonly image: MetadataImage
+  readonly defaults: Map<string, string | null>
+  readonly overrides: Map<Uuid, ReadonlyMap<string, string>>
+}
 
 type TopicRequest = Parameters<Destination['createTopic']>[0]
 
@@ -63,10 +84,10 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   protected readonly reclaim: LogReclaim | undefined
   protected readonly validateTopic: Command<NewTopic, CreatedTopic>
   readonly #createTopic: Command<NewTopic, CreatedTopic>
+  readonly #growTopic: Command<PartitionGrowth>
   readonly #alterConfigs: AlterTopicConfigs
   readonly #o: ClusterDestinationOptions
-  /** Topic config defaults, which the periodic checks read for every mirror. */
-  #defaults: { readonly image: MetadataImage; readonly values: Map<string, string | null> } | undefined
+  #cache: ConfigCache | undefined
   readonly #diskSlots = new ByteBudget(DISK_SLOTS)
   readonly #listeners = new Set<() => void>()
 
@@ -74,6 +95,7 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
     this.#o = options
     this.validateTopic = topicCreations(options.controller, { validateOnly: true })
     this.#createTopic = topicCreations(options.controller, { validateOnly: false })
+    this.#growTopic = topicGrowths(options.controller)
     this.#alterConfigs = configAlterations(options.controller)
   }
 
@@ -90,22 +112,28 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   }
 
   defaultTopicConfig(key: string): string | null | undefined {
-    const config = topicConfigs.get(key)
-    if (!config) return undefined
-    const { brokerId, file, controller } = this.#o
-    const { image } = controller
-    if (this.#defaults?.image !== image) this.#defaults = { image, values: new Map() }
-    const { values } = this.#defaults
-    if (!values.has(key)) values.set(key, effectiveTopicConfig(config, configLayers(image, { brokerId, file })) ?? null)
-    return values.get(key)
+    const { image, defaults } = this.#configs()
+    const config = defaults.has(key) ? undefined : topicConfigs.get(key)
+    const { brokerId, file } = this.#o
+    if (config) defaults.set(key, effectiveTopicConfig(config, configLayers(image, { brokerId, file })) ?? null)
+    return defaults.get(key)
+  }
+
+  #configs(): ConfigCache {
+    const { image } = this.#o.controller
+    if (this.#cache?.image.configs !== image.configs || this.#cache.image.topics !== image.topics)
+      this.#cache = { image, defaults: new Map(), overrides: new Map() }
+    return this.#cache
   }
 
   topicConfig(topicId: Uuid, key: string): DestinationTopicConfig | undefined {
-    const { image } = this.#o.controller
-    const topic = image.topics.get(topicId)
+    const { image, overrides } = this.#configs()
+    const name = overrides.has(topicId) ? undefined : image.topics.get(topicId)?.name
+    if (name !== undefined) overrides.set(topicId, configOverrides(image, { type: ConfigResourceType.TOPIC, name }))
+    const ofTopic = overrides.get(topicId)
     const inherited = this.defaultTopicConfig(key)
-    if (!topic || inherited === undefined) return undefined
-    const override = configOverrides(image, { type: ConfigResourceType.TOPIC, name: topic.name }).get(key)
+    if (!ofTopic || inherited === undefined) return undefined
+    const override = ofTopic.get(key)
     return { value: override ?? inherited, overridden: override !== undefined, inherited }
   }
 
@@ -121,14 +149,22 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
     try {
       const assignments = await this.placeTopic(topic)
       if (assignments.size > 0) topic = { ...topic, assignments, partitions: -1, replicationFactor: -1 }
+      const { errorCode, errorMessage, name, topicId } = await (options.validateOnly
+        ? this.validateTopic
+        : this.#createTopic)(topic)
+      if (errorCode === ErrorCode.NONE) return { ok: true, topic: { name, topicId, partitions: request.partitions } }
+      return {
+        ok: false,
+        reason: reasons.get(errorCode) ?? 'failed',
+        message: errorMessage ?? `error code ${errorCode}`,
+      }
     } catch (error) {
-      return { ok: false, reason: 'failed', message: messageOf(error) }
+      const message = messageOf(error)
+      if (error instanceof Error && error.cause === ErrorCode.TOPIC_ALREADY_EXISTS)
+        return { ok: false, reason: 'exists', message }
+      const mayExist = (error instanceof OperationalError && error.retriable) || this.topic(request.name) !== undefined
+      return { ok: false, reason: mayExist ? 'unknown' : 'failed', message }
     }
-    const created = await (options.validateOnly ? this.validateTopic : this.#createTopic)(topic)
-    const { errorCode, errorMessage, name, topicId } = created
-    if (errorCode === ErrorCode.NONE) return { ok: true, topic: { name, topicId, partitions: request.partitions } }
-    const message = errorMessage ?? `error code ${errorCode}`
-    return { ok: false, reason: reasons.get(errorCode) ?? 'failed', message }
   }
 
   async createPartitions(topicId: Uuid, count: number): Promise<void> {
@@ -137,11 +173,8 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
     if (!topic) throw new Error(`topic ${topicId} does not exist on this cluster`)
     if (topic.partitions.length >= count) return
     const assignments = this.placePartitions(topic, count)
-    const growth = { name: topic.name, newCount: count, assignments }
-    const [grown] = await controller.createPartitions([growth], { validateOnly: false })
-    const { errorCode, errorMessage } = grown ?? { errorCode: -1, errorMessage: 'the controller returned no result' }
-    if (errorCode !== ErrorCode.NONE)
-      throw new Error(`could not expand topic ${topic.name} to ${count} partitions: ${errorMessage ?? errorCode}`)
+    const result = await this.#growTopic({ name: topic.name, newCount: count, assignments })
+    requireSuccess(result, `could not expand topic ${topic.name} to ${count} partitions`)
   }
 
   onTopicsChanged(listener: () => void): () => void {
@@ -174,7 +207,7 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   }
 
   get groupOffsetRetentionMs(): number {
-    return this.#o.groupOffsetRetentionMs
+    return this.#o.groupOffsetRetentionMs()
   }
 
   abstract leads(topicId: Uuid, partition: number): boolean
@@ -218,7 +251,8 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
 const viewOf = (topic: TopicImage | undefined): DestinationTopic | undefined =>
   topic && { name: topic.name, topicId: topic.id, partitions: topic.partitions.length }
 
-const reasons: ReadonlyMap<number, 'exists' | 'invalid'> = new Map([
+const reasons: ReadonlyMap<number, CreateTopicFailure> = new Map([
+  [ErrorCode.REQUEST_TIMED_OUT, 'unknown'],
   [ErrorCode.TOPIC_ALREADY_EXISTS, 'exists'],
   [ErrorCode.INVALID_TOPIC_EXCEPTION, 'invalid'],
   [ErrorCode.INVALID_PARTITIONS, 'invalid'],

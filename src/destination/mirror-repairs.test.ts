@@ -26,7 +26,7 @@ async function mirroring(configs: Record<string, string>) {
     ...{ brokerId: 1, file: new Map(), controller, replicas, producerIds },
     groups: () => node.groups,
     abortTransactions: async () => ({ aborted: 0, ending: 0 }),
-    groupOffsetRetentionMs: 60_000,
+    groupOffsetRetentionMs: () => 60_000,
     hasAuthorizer: true,
   })
   await controller.subscribe(destination)

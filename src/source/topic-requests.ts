@@ -1,10 +1,12 @@
 /** Requests about a source cluster, its topics and their configs, which any broker serves. */
+
 import { describeConfigs, type TopicConfigResults } from '../client/cluster-requests.ts'
 import { mergingNames, type NamesCall } from '../client/shared-requests.ts'
 import type { SourceBroker, SourceClusterFacts, SourceTopic, SourceTopicConfig } from '../link/ports/index.ts'
 import { SourceError } from '../link/ports/index.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { ErrorCode } from '../protocol/errors.ts'
+import type { DescribeConfigsResponse } from '../protocol/messages/32-describe-configs.ts'
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import type { BrokerPool } from './broker-pool.ts'
 import { fetchMetadata, type MetadataOptions, type MetadataResult } from './metadata-request.ts'
@@ -85,7 +87,7 @@ export class SourceTopics {
     })
   }
 
-  /** The effective configs of the topics that exist. */
+  /** The effective configs of the topics that exist. Topics with equal configs share one map. */
   async configs(
     names: readonly string[],
     signal?: AbortSignal,
@@ -98,16 +100,35 @@ export class SourceTopics {
       mergingNames((all, stop) => this.#pool.sendToAny(to => describeConfigs(to, all, { keys, signal: stop }), stop))
     this.#configs.set(String(keys), describe)
     const results = await describe(names, signal)
+    const distinct = new Map<string, Map<string, SourceTopicConfig>>()
     for (const topic of names) {
       const result = results.get(topic)
       if (!result || result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       if (result.errorCode !== ErrorCode.NONE)
         throw sourceErrorForCode(result.errorCode, `describing the configs of topic ${topic}`)
-      const configs = new Map<string, SourceTopicConfig>()
-      for (const { name, value, configSource } of result.configs)
-        configs.set(name, { value, overridden: configSource === TOPIC_OVERRIDE })
+      const text = result.configs.map(({ value }) => value).join()
+      const known = distinct.get(text)
+      const configs =
+        known && holds(known, result.configs)
+          ? known
+          : new Map(result.configs.map(entry => [entry.name, configOf(entry)]))
+      distinct.set(text, configs)
       topics.set(topic, configs)
     }
     return topics
   }
 }
+
+type ConfigEntry = DescribeConfigsResponse['results'][number]['configs'][number]
+
+const configOf = ({ value, configSource }: ConfigEntry): SourceTopicConfig => ({
+  value,
+  overridden: configSource === TOPIC_OVERRIDE,
+})
+
+const holds = (configs: ReadonlyMap<string, SourceTopicConfig>, entries: readonly ConfigEntry[]): boolean =>
+  configs.size === entries.length &&
+  entries.every(entry => {
+    const known = configs.get(entry.name)
+    return known?.value === entry.value && known.overridden === configOf(entry).overridden
+  })

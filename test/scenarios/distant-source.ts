@@ -5,10 +5,10 @@ import { type Line, startSlowLine } from '../hostile/slow-line.ts'
 import { type ClusterOptions, KafkaCluster } from '../kafka/cluster.ts'
 import type { Opened } from '../opened.ts'
 
-export async function startDistantSource(opened: Opened, line: Line) {
+export async function startDistantSource(opened: Opened, line: Line, options: Partial<ClusterOptions> = {}) {
   const [near = 0, port = 0] = await freePorts(2)
   await opened.add(startSlowLine(near, port, line))
-  return await startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` })
+  return await startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` }, options)
 }
 
 /** The listener WAN is on `port` and is advertised as `bootstrap`. The returned client bypasses it. */

@@ -1,6 +1,8 @@
 /** Topics that links create in a joined cluster: where their partitions are put. */
+
 import { deepStrictEqual, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { joinedError } from '../../controller/joined/joined-errors.ts'
 import { ManualClock } from '../../core/clock.ts'
 import { seededRandom } from '../../core/random.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
@@ -38,7 +40,7 @@ function scene(options: { nodes: number[] }) {
     file: new Map(),
     controller,
     replicas: { lookup: unused, clock: new ManualClock(), flushSoon: unused, storageFailed: unused },
-    groupOffsetRetentionMs: 1,
+    groupOffsetRetentionMs: () => 1,
     hasAuthorizer: false,
     fence: Object.assign(new LocalFence(controller), {
       configsOf: (meant: ReadonlyMap<string, string>) => new Map([...meant, ['max.message.bytes', '78']]),
@@ -57,7 +59,7 @@ function scene(options: { nodes: number[] }) {
     groups: { read: unused, commit: unused, readShareStarts: unused, setShareStarts: unused },
     random: seededRandom(5),
   })
-  return { destination, created, grown, guarded }
+  return { destination, controller, created, grown, guarded }
 }
 
 const request = { name: 't', partitions: 2, replicationFactor: -1, configs: new Map() }
@@ -102,4 +104,12 @@ test('the leaders of topics that are created together are spread over the nodes'
   const topics = ['a', 'b', 'c', 'd', 'e'].map(name => ({ ...request, name, partitions: 1 }))
   await Promise.all(topics.map(topic => destination.createTopic(topic, { validateOnly: false })))
   deepStrictEqual(created.map(({ assignments }) => assignments.get(0)?.[0]).sort(), [1001, 1001, 1002, 1002, 1002])
+})
+
+test('a topic stays guarded if the response to its creation is lost', async () => {
+  const { destination, controller, guarded } = scene({ nodes: [1001] })
+  controller.createTopics = () => Promise.reject(joinedError('ANSWER_LOST', { api: 'CreateTopics', reason: 'closed' }))
+  const topic = { name: 'late', partitions: 1, replicationFactor: 2, configs: new Map() }
+  const result = await destination.createTopic(topic, { validateOnly: false })
+  deepStrictEqual([result.ok || result.reason, guarded], ['unknown', ['late']])
 })

@@ -130,7 +130,7 @@ export class JoinedDestination extends ClusterDestination {
     if (options.validateOnly) return await super.createTopic(fenced, options)
     await fence.guard(request.name)
     const result = await super.createTopic(fenced, options)
-    if (!result.ok) await fence.unguard(request.name)
+    if (!result.ok && result.reason !== 'unknown') await fence.unguard(request.name)
     return result
   }
 
@@ -180,7 +180,9 @@ export class JoinedDestination extends ClusterDestination {
     const asked = { name, partitions, replicationFactor: -1, assignments: new Map(), configs: new Map() }
     const answer = await this.validateTopic(asked)
     if (answer.errorCode !== ErrorCode.NONE)
-      throw new Error(answer.errorMessage ?? `the controller returned error code ${answer.errorCode}`)
+      throw new Error(answer.errorMessage ?? `the controller returned error code ${answer.errorCode}`, {
+        cause: answer.errorCode,
+      })
     return answer.replicationFactor
   }
 }

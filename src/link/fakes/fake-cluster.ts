@@ -6,6 +6,7 @@ import {
   type AclBinding,
   type AclRefusal,
   type ClusterAcls,
+  type CreateTopicFailure,
   type CreateTopicResult,
   type Destination,
   type DestinationTopic,
@@ -36,6 +37,8 @@ export class FakeCluster {
   readonly refusedAcls = new Set<string>()
   /** Names of topics that a policy forbids. */
   readonly refusedTopics = new Set<string>()
+  /** The results of the next creations. */
+  readonly creationFailures: CreateTopicFailure[] = []
   readonly triedAcls: string[] = []
   /** Of logs that are made from now on. */
   stampsEpochs = false
@@ -242,6 +245,8 @@ export class FakeCluster {
     { validateOnly }: { validateOnly: boolean },
   ): Promise<CreateTopicResult> {
     const { name, partitions, configs } = request
+    const reason = this.creationFailures.shift()
+    if (reason) return { ok: false, reason, message: reason }
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }
     if (this.refusedTopics.has(name)) return { ok: false, reason: 'invalid', message: 'a policy forbids it' }
     if (partitions < 1) return { ok: false, reason: 'invalid', message: 'no partitions' }

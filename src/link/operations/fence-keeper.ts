@@ -6,6 +6,7 @@
 import { mapBounded } from '../../core/bounded-work.ts'
 import type { Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
+import { scanPeriodMs } from '../../core/scan-period.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { IncidentKind } from '../mirror/partition/partition-figures.ts'
@@ -64,8 +65,9 @@ export class FenceKeeper {
 
   #lookAtAll(): void {
     this.#context.topicConfigs.forgetOthers()
-    this.#look([...this.#context.desired.mirrors()].map(({ topicId }) => topicId))
-    this.#timer = this.#context.clock.after(periodMs, () => this.#lookAtAll())
+    const topicIds = Array.from(this.#context.desired.mirrors(), ({ topicId }) => topicId)
+    this.#look(topicIds)
+    this.#timer = this.#context.clock.after(scanPeriodMs(periodMs, topicIds.length), () => this.#lookAtAll())
   }
 
   #look(topicIds: Iterable<Uuid>): void {

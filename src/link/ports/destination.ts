@@ -23,9 +23,12 @@ export interface DestinationTopicConfig {
   readonly inherited: string | null
 }
 
+/** `unknown`: the controller did not respond, so the topic may still appear. */
+export type CreateTopicFailure = 'exists' | 'invalid' | 'failed' | 'unknown'
+
 export type CreateTopicResult =
   | { readonly ok: true; readonly topic: DestinationTopic }
-  | { readonly ok: false; readonly reason: 'exists' | 'invalid' | 'failed'; readonly message: string }
+  | { readonly ok: false; readonly reason: CreateTopicFailure; readonly message: string }
 
 /** This cluster as the link engine sees it. */
 export interface Destination extends DestinationGroups {

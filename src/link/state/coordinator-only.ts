@@ -43,9 +43,10 @@ function guarded<T extends object>(
   }
   return new Proxy(of, {
     get(target, name) {
-      if (replaced.has(name)) return replaced.get(name)
+      const known = replaced.get(name)
+      if (known) return known
       const value: unknown = Reflect.get(target, name, target)
-      return typeof value === 'function' ? value.bind(target) : value
+      return typeof value === 'function' ? replaced.set(name, value.bind(target)).get(name) : value
     },
   })
 }

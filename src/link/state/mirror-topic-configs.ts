@@ -110,9 +110,9 @@ export class MirrorTopicConfigs {
   }
 
   #fenced(topicId: Uuid): MirrorRecord | undefined {
-    return [...this.#desired.mirrorsOfTopic(topicId)].find(
-      record => record.state !== 'STOPPED' && !admitsWriters(record),
-    )
+    for (const record of this.#desired.mirrorsOfTopic(topicId))
+      if (record.state !== 'STOPPED' && !admitsWriters(record)) return record
+    return undefined
   }
 }
 

@@ -135,3 +135,17 @@ test('a mirror on a link whose cluster was never reached pins the one that answe
   deepEqual(world.source.fetched, ['orders-0'])
   await world.engine.stop()
 })
+
+test('a creation whose response is lost completes when the topic appears', async () => {
+  const world = await worldWithMirror({})
+  world.source.addTopic('late', 1)
+  world.cluster.creationFailures.push('unknown', 'exists', 'exists', 'exists')
+  await rejects(world.engine.createMirror('west', mirrorRequest('late')), /the node keeps trying/)
+  await world.settle()
+  const { topicId } = world.cluster.addTopic('late', 1)
+  equal(world.engine.writeStatus(topicId, 'late').kind, 'mirror')
+  await world.clock.advance(10_000)
+  await world.settle()
+  equal(world.engine.describeMirror('west', 'late').status, 'ACTIVE')
+  await world.engine.stop()
+})

@@ -2,7 +2,9 @@
  * Events about what is no record: health of links, errors of tasks, statuses that are shown instead of ACTIVE, lags. Looks now
  * and then and tells what changed. Started and stopped by the engine.
  */
+
 import type { Clock, Timer } from '../../core/clock.ts'
+import { scanPeriodMs } from '../../core/scan-period.ts'
 import type { LinkView, MirrorLagView, MirrorStatus } from '../api/engine-api.ts'
 import type { LagEvent } from '../api/event-api.ts'
 import type { EventLog } from './event-log.ts'
@@ -33,6 +35,8 @@ export class EventSampler {
   readonly #o: EventSamplerOptions
   #timer: Timer | undefined
   #stopped = false
+  /** The earliest time of the next sample if there is no listener. */
+  #dueMs = Number.NEGATIVE_INFINITY
   #lagsToldMs = Number.NEGATIVE_INFINITY
   /** As they were told last; undefined = nothing yet, which is no change. */
   #links: Map<string, LinkView> | undefined
@@ -43,8 +47,11 @@ export class EventSampler {
   }
 
   start(): void {
-    this.look()
     const { events, clock } = this.#o
+    if (events.hasListeners || clock.monotonicMs() >= this.#dueMs) {
+      this.look()
+      this.#dueMs = clock.monotonicMs() + scanPeriodMs(quietPeriodMs, this.#statuses.size) - periodMs
+    }
     if (!this.#stopped) this.#timer = clock.after(events.hasListeners ? periodMs : quietPeriodMs, () => this.start())
   }
 

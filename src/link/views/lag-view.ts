@@ -25,11 +25,13 @@ type Figures = PartitionFigures | PartitionReport
 
 export function liveOf(context: LagParts, record: MirrorRecord): Live {
   const nowMs = context.clock.monotonicMs()
-  const troubles = figuresOf(context, record).flatMap(figures => {
-    if (!(figures instanceof PartitionFigures)) return figures ?? []
-    const { reason = null, silentSinceMs } = figures
-    return { reason, silentMs: silentSinceMs === undefined ? null : nowMs - silentSinceMs }
-  })
+  const troubles = figuresOf(context, record)
+    .filter(figures => figures !== undefined)
+    .map(figures => {
+      if (!(figures instanceof PartitionFigures)) return figures
+      const { reason = null, silentSinceMs } = figures
+      return { reason, silentMs: silentSinceMs === undefined ? null : nowMs - silentSinceMs }
+    })
   return { runtime: context.runtime(record.linkId), topic: runningTopic(context, record), troubles }
 }
 

@@ -10,6 +10,7 @@ import { JoinedDestination } from '../../destination/joined/joined-destination.t
 import { JoinedFence } from '../../destination/joined/joined-fence.ts'
 import { MirrorReclaim, type MirrorReclaimOptions } from '../../destination/joined/mirror-reclaim.ts'
 import type { NodeLogs } from '../../destination/joined/node-logs.ts'
+import { brokersOffsetRetention } from '../../destination/joined/offset-retention.ts'
 import { ProducerIdBarrier } from '../../destination/joined/producer-id-barrier.ts'
 import { TransactionAborts } from '../../destination/joined/transaction-aborts.ts'
 import type { WriteStatus } from '../../link/ports/index.ts'
@@ -66,9 +67,9 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
     }),
     barrier,
     groups: new GroupRequests({ brokerId, image, brokers: connections, mayWrite: parts.coordinates, clock, random }),
-    // The brokers' setting applies. Unless the node's file repeats it, assume the shortest that Kafka allows.
-    groupOffsetRetentionMs:
-      (file.has('offsets.retention.minutes') ? numberOf(settings, 'offsets.retention.minutes') : 1) * 60_000,
+    groupOffsetRetentionMs: file.has('offsets.retention.minutes')
+      ? () => numberOf(settings, 'offsets.retention.minutes') * 60_000
+      : brokersOffsetRetention({ image, brokers: connections, clock }),
   })
   await controller.subscribe(destination)
   await controller.subscribe(fence)

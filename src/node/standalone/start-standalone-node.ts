@@ -58,7 +58,7 @@ export async function startStandaloneNode(
   await controller.subscribe(replicas)
   fs.blocking = false
   const producerIds = new ProducerIds(controller)
-  const groupOffsetRetentionMs = numberOf(settings, 'offsets.retention.minutes') * 60_000
+  const groupOffsetRetentionMs = (): number => numberOf(settings, 'offsets.retention.minutes') * 60_000
   const hasAuthorizer = settings.authorizer !== allowAll
   const abortTransactions = (topic: string) => abortOpenTransactions(coordinators.transactions, topic)
   const more = { groups: () => coordinators.groups, abortTransactions, groupOffsetRetentionMs, hasAuthorizer }

@@ -82,7 +82,8 @@ export class Evictor implements ImageSubscriber {
       this.failuresTotal++
       logger.warn('could not reassign foreign partitions', { reason: messageOf(error) })
     }
-    this.#loop = new LookLoop({ clock, look: () => this.#round(), failed })
+    const idleTopics = (): number => (this.#evictions.size + this.#settling.size > 0 ? 0 : this.#hosted.size)
+    this.#loop = new LookLoop({ clock, look: () => this.#round(), failed, idleTopics })
   }
 
   onImage(image: MetadataImage, delta: MetadataDelta): void {

@@ -1,12 +1,15 @@
-/** Looks at the cluster again and again: at once when something changed, and every second otherwise. The evictor and the watch over mirrors each run one. */
+/** Looks at the cluster again and again: at once when something changed, and periodically otherwise. The evictor and the watch over mirrors each run one. */
 
 import { type Clock, sleep } from '../../../core/clock.ts'
+import { scanPeriodMs } from '../../../core/scan-period.ts'
 import type { MetadataDelta } from '../../../metadata/metadata-delta.ts'
 
 export interface LookLoopOptions {
   readonly clock: Clock
   /** One look, with what follows from it; resolves to whether there is more to do at once. */
   readonly look: () => Promise<boolean>
+  /** The number of topics to check, or 0 while any of them needs work. */
+  readonly idleTopics?: () => number
   /** The look failed; the next one comes after a while. */
   readonly failed: (error: unknown) => void
 }
@@ -46,7 +49,7 @@ export class LookLoop {
   }
 
   async #run(): Promise<void> {
-    const { clock, look, failed } = this.#o
+    const { clock, look, failed, idleTopics } = this.#o
     const { signal } = this.#closing
     while (!signal.aborted) {
       this.#woken = false
@@ -60,7 +63,8 @@ export class LookLoop {
         failed(error)
         await sleep(clock, EVERY_MS, signal)
       }
-      if (!more && !this.#woken && !signal.aborted) await sleep(clock, EVERY_MS, this.#wait.signal)
+      if (!more && !this.#woken && !signal.aborted)
+        await sleep(clock, scanPeriodMs(EVERY_MS, idleTopics?.() ?? 0), this.#wait.signal)
     }
   }
 }

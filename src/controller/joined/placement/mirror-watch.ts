@@ -89,7 +89,8 @@ export class MirrorWatch implements ImageSubscriber {
     const { clock, logger } = options
     const failed = (error: unknown) =>
       logger.warn('could not regain the leadership of mirror partitions', { reason: messageOf(error) })
-    this.#loop = new LookLoop({ clock, look: () => this.#look(), failed })
+    const idleTopics = (): number => (this.#watched.size > 0 ? 0 : this.#topics.size)
+    this.#loop = new LookLoop({ clock, look: () => this.#look(), failed, idleTopics })
   }
 
   onImage(_image: MetadataImage, delta: MetadataDelta): void {

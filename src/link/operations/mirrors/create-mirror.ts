@@ -2,10 +2,11 @@
  * Creates a mirror topic. A crash at any point leaves either nothing or a mirror, never a topic that clients could write:
  * first the durable intent (from then on the name is fenced), then the topic, then its record, which replaces the intent.
  */
+
 import { messageOf } from '../../../core/errors.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import type { DestinationTopic } from '../../ports/index.ts'
+import type { CreateTopicFailure, DestinationTopic } from '../../ports/index.ts'
 import { nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
 import { nameOwner } from '../../remote/topics/topic-facts.ts'
 import { askSource, requireRunning } from '../../runtime/ask-source.ts'
@@ -94,7 +95,7 @@ export async function finishMirrorCreation(
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
-  await bind(context, await createTopic(context, creation), creation)
+  await bind(context, await createTopic(context, creation, mayBeOurs), creation)
 }
 
 const topicRequest = (creation: MirrorCreationRecord) => ({
@@ -120,17 +121,23 @@ async function recordIntent(context: CreationContext, creation: MirrorCreationRe
   })
 }
 
-async function createTopic(context: CreationContext, creation: MirrorCreationRecord): Promise<DestinationTopic> {
-  try {
-    const result = await context.destination.createTopic(topicRequest(creation), { validateOnly: false })
-    if (result.ok) return result.topic
-    await withdraw(context, creation)
-    throw creationError(creation.mirrorTopic, result)
-  } catch (error) {
-    // Whether the topic came to be is not known: with it the intent stays and is finished later, without it ends here.
-    if (!context.destination.topic(creation.mirrorTopic)) await withdraw(context, creation)
+/** The intent stays as long as the topic may exist, and the reconciler then completes the creation. */
+async function createTopic(
+  context: CreationContext,
+  creation: MirrorCreationRecord,
+  mayBeOurs: boolean,
+): Promise<DestinationTopic> {
+  const { destination } = context
+  const topic = creation.mirrorTopic
+  const result = await destination.createTopic(topicRequest(creation), { validateOnly: false }).catch(async error => {
+    if (!destination.topic(topic)) await withdraw(context, creation)
     throw error
-  }
+  })
+  if (result.ok) return result.topic
+  if (result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs))
+    throw linkError('TOPIC_CREATION_FAILED', { topic, reason: `${result.message} (the node keeps trying)` })
+  await withdraw(context, creation)
+  throw creationError(topic, result)
 }
 
 /** Was this topic left by an attempt of ours? Then it has the right shape and nobody can have written it. */
@@ -178,7 +185,7 @@ async function withdraw(context: CreationContext, creation: MirrorCreationRecord
 const intentTombstone = ({ linkId, mirrorTopic }: MirrorCreationRecord) =>
   tombstone(mirrorCreationKey(linkId, mirrorTopic))
 
-function creationError(topic: string, result: { reason: 'exists' | 'invalid' | 'failed'; message: string }): Error {
+function creationError(topic: string, result: { reason: CreateTopicFailure; message: string }): Error {
   if (result.reason === 'exists') return linkError('TOPIC_EXISTS', { topic })
   const code = result.reason === 'invalid' ? 'TOPIC_CREATION_REFUSED' : 'TOPIC_CREATION_FAILED'
   return linkError(code, { topic, reason: messageOf(result.message) })

@@ -22,6 +22,8 @@ import { needsRenewal, writeGroup } from './write-group.ts'
 
 /** A quarter of the shortest `offsets.retention.minutes`. */
 export const upkeepPeriodMs = 15_000
+/** Above the default `consumer.offset.sync.ms`, so that this task does not repeat the work of a healthy sync. */
+const JUST_SYNCED_MS = 45_000
 
 interface UpkeepParts extends GroupOffsetsParts {
   readonly stateMaxAgeMs: number
@@ -46,7 +48,8 @@ export async function keepGroupOffsets(
   const isDue = (row: GroupOffsetStatus) =>
     checksAll ||
     row.state !== 'SYNCED' ||
-    clock.nowMs() - row.commit.timeMs >= upkeepPeriodMs ||
+    row.readProblem !== undefined ||
+    clock.nowMs() - row.commit.timeMs >= JUST_SYNCED_MS ||
     needsRenewal(parts, row)
   const rows = states
     .all()

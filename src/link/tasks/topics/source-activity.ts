@@ -39,8 +39,8 @@ export class SourceActivity {
   ): void {
     const next = new Map<Uuid, Observation>()
     for (const mirror of mirrors) {
-      const ends = mirror.startOffsets.flatMap((_, partition) => highWatermarkOf(mirror, partition) ?? [])
-      if (ends.length === mirror.startOffsets.length) next.set(mirror.topicId, this.#observe(mirror.topicId, ends))
+      const ends = mirror.startOffsets.map((_, partition) => highWatermarkOf(mirror, partition))
+      if (ends.every(end => end !== undefined)) next.set(mirror.topicId, this.#observe(mirror.topicId, ends))
     }
     this.#observations = next
   }

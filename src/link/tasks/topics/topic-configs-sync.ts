@@ -34,17 +34,18 @@ export async function syncTopicConfigs(
   const keys = sourceKeysOf(parts.owned)
   const { found, errors } = await askTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
   const bySource = new Map(found)
+  const translations = new Map<TopicConfigs, ReturnType<typeof translateTopicConfigs>>()
   await Promise.all(
     mirrors.map(async record => {
       const described = bySource.get(record.sourceTopic)
       // Gone here meanwhile, or there: that is for others to tell.
       if (!described || !destination.topicById(record.topicId) || !isMirrored(record)) return
       const published = trueConfigs(record)
-      const { values, warnings } = translateTopicConfigs(
-        published ? new Map([...described, ...published]) : described,
-        parts.owned,
-        key => parts.topicConfigs.of(record.topicId, key) !== undefined,
-      )
+      const configs = published ? new Map([...described, ...published]) : described
+      const isKnown = (key: string): boolean => parts.topicConfigs.of(record.topicId, key) !== undefined
+      const translation = translations.get(configs) ?? translateTopicConfigs(configs, parts.owned, isKnown)
+      translations.set(configs, translation)
+      const { values, warnings } = translation
       for (const warning of warnings)
         errors.push({ code: 'INVALID_REQUEST_ERROR', message: `${record.mirrorTopic}: ${warning}` })
       try {
