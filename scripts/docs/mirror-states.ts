@@ -1,6 +1,5 @@
 /** docs/generated/mirror-states.md: the state table of mirror topics, as a table and as a diagram. */
 
-import { mirrorTopicErrors } from '../../src/link/state/records/mirror-topic-error.ts'
 import {
   allowedVerbs,
   followsSource,
@@ -8,6 +7,7 @@ import {
   isWritable,
   type MirrorTopicEvent,
   type MirrorTopicState,
+  mirrorTopicErrors,
   mirrorTopicTable,
   type Outcome,
   outcomeOf,

@@ -1,4 +1,7 @@
-/** What this cluster is to the link engine in both modes: topics, configs and ACLs through the Controller port, logs of the replica set. LocalDestination and JoinedDestination add what differs. */
+/**
+ * What this cluster is to the link engine in both modes: topics, configs and ACLs through the Controller port, logs of
+ * the replica set. LocalDestination and JoinedDestination add what differs.
+ */
 
 import { ByteBudget } from '../core/byte-budget.ts'
 import { messageOf, OperationalError } from '../core/errors.ts'

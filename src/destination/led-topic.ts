@@ -1,4 +1,7 @@
-/** A partition of Lockstep's own topics that this node leads: replayed up to its durable end, appended to by compare-and-set. Used by the logs of such topics. */
+/**
+ * A partition of Lockstep's own topics that this node leads: replayed up to its durable end, appended to by
+ * compare-and-set.
+ */
 import type { Clock } from '../core/clock.ts'
 import { NotLinkCoordinator, type StateRecord } from '../link/ports/index.ts'
 import { buildBatch } from '../protocol/batches/build-batch.ts'

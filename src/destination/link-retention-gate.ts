@@ -4,7 +4,10 @@ import type { WriteStatus } from '../link/ports/index.ts'
 import type { TrueTopicConfigs } from '../metadata/config-resolution.ts'
 import type { RetentionGate } from '../replica/retention-gate.ts'
 
-/** `trueConfigs`: of mirrors that carry a write fence, whose retention is parked. Where none is set nothing is deleted: defaults are each broker's own. */
+/**
+ * `trueConfigs`: of mirrors that carry a write fence, whose retention is parked. Where none is set nothing is deleted:
+ * defaults are each broker's own.
+ */
 export const linkRetentionGate = (
   statusOf: (topicId: string, topic: string) => WriteStatus,
   trueConfigs: TrueTopicConfigs,

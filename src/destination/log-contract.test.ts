@@ -13,8 +13,7 @@ import { type MirrorLog, MirrorLogConflict } from '../link/ports/index.ts'
 import { batchesIn } from '../protocol/batches/batch-iteration.ts'
 import { KafkaBrokerLog } from './joined/kafka-broker-log.ts'
 import { MirrorLogService } from './joined/mirror-log-service.ts'
-import { NodeLogs } from './joined/node-logs.ts'
-import { OtherNodeLog } from './joined/other-node-log.ts'
+import { NodeLogs, OtherNodeLog } from './joined/other-node-log.ts'
 import { LocalMirrorLog } from './mirror-log.ts'
 
 const PRODUCER = 2n ** 60n

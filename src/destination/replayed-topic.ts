@@ -1,4 +1,4 @@
-/** How far a topic of Lockstep has been given to the link engine, batch by batch, wherever its bytes were read. Used by the logs of such topics. */
+/** How far a topic of Lockstep has been given to the link engine, batch by batch, wherever its bytes were read. */
 import { type Clock, sleep } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
 import type { StateRecord } from '../link/ports/index.ts'

@@ -1,11 +1,14 @@
 /** The link engine: replays the state topic, carries out operations and answers questions. Made by the composition root, used by REST. */
 
+import type { Clock } from '../core/clock.ts'
+import type { Logger } from '../core/logger.ts'
+import type { Random } from '../core/random.ts'
 import type * as api from './api/engine-api.ts'
 import { linkError } from './api/errors.ts'
+import type { ClusterNodes } from './api/node-api.ts'
 import { LinkConfigs } from './config/link-configs.ts'
-import type { EngineOptions } from './engine-options.ts'
 import { OtherNodes } from './mirror/other-nodes.ts'
-import { IncidentCounts } from './mirror/partition/incident-counts.ts'
+import { IncidentCounts } from './mirror/partition/partition-figures.ts'
 import { acceptProposal } from './operations/accept-proposal.ts'
 import { Cutovers } from './operations/cutover/cutovers.ts'
 import { adoptGroup } from './operations/links/adopt-group.ts'
@@ -20,12 +23,20 @@ import { runTask } from './operations/links/run-task.ts'
 import { sourceTopics } from './operations/links/source-topics.ts'
 import { MirrorFences } from './operations/mirror-fences.ts'
 import { alterMirrors } from './operations/mirrors/alter-mirrors.ts'
-import { createDiscoveredMirror } from './operations/mirrors/create-discovered-mirror.ts'
-import { createMirror } from './operations/mirrors/create-mirror.ts'
+import { createDiscoveredMirror, createMirror } from './operations/mirrors/create-mirror.ts'
 import { Reconciler } from './operations/reconciler.ts'
 import { checkGroupOffsets } from './operations/stop/check-group-offsets.ts'
 import { Verifications } from './operations/verification/verifications.ts'
-import { NotLinkCoordinator, type StateRecord, type WriteStatus } from './ports/index.ts'
+import {
+  type Destination,
+  NotLinkCoordinator,
+  type SecretBox,
+  type SourceClusterFactory,
+  type StateLog,
+  type StateRecord,
+  type TailExports,
+  type WriteStatus,
+} from './ports/index.ts'
 import { KnownChains } from './remote/status/known-chains.ts'
 import { StatusPublisher } from './remote/status/status-publisher.ts'
 import { NodeService } from './runtime/node-service.ts'
@@ -83,7 +94,11 @@ export class Engine implements api.LinkEngine {
       linkChanges: new LinkChanges({ desired, journal }),
       destination,
       topicConfigs: new MirrorTopicConfigs({ desired, changes, destination }),
-      ...{ sources, secrets, clock, random, tailExports },
+      sources,
+      secrets,
+      clock,
+      random,
+      tailExports,
       incidents: new IncidentCounts(),
       chains: new KnownChains(),
       logger: logger.child({ component: 'link' }),
@@ -342,4 +357,24 @@ export class Engine implements api.LinkEngine {
     void this.fences.stop()
     void this.#reconciler.run()
   }
+}
+
+/** What an engine is made of; the composition root gives it. */
+export interface EngineOptions {
+  readonly stateLog: StateLog
+  /** `__lockstep_status`; without it nothing is published. */
+  readonly statusLog?: StateLog
+  readonly destination: Destination
+  /** Absent where there are no other nodes. */
+  readonly nodes?: ClusterNodes
+  readonly sources: SourceClusterFactory
+  /** Without it links cannot have secrets. */
+  readonly secrets?: SecretBox
+  /** Without it nothing can be exported before it is cut off. */
+  readonly tailExports?: TailExports
+  /** How long a reverse waits for transactions that are open in the topic; default 60 s. */
+  readonly reverseTransactionWaitMs?: number
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
 }

@@ -1,4 +1,7 @@
-/** Follows one of Lockstep's own topics over the network, as a consumer of its leader: what is below the high watermark, in order, for ever. Used where this node does not lead the topic. */
+/**
+ * Follows one of Lockstep's own topics over the network, as a consumer of its leader: what is below the high watermark,
+ * in order, for ever. Used where this node does not lead the topic.
+ */
 import { BrokerClient } from '../../client/broker-client.ts'
 import { hasErrorCode } from '../../client/broker-error.ts'
 import { Backoff } from '../../core/backoff.ts'
@@ -63,7 +66,10 @@ export class CommittedReader {
     this.#running ??= this.#run()
   }
 
-  /** Resolves when everything has been given out that was below the high watermark in an answer after this call; rejects after a while, or when stopped. */
+  /**
+   * Resolves when everything has been given out that was below the high watermark in an answer after this call; rejects
+   * after a while, or when stopped.
+   */
   async caughtUp(): Promise<void> {
     const { clock, topic } = this.#o
     this.#highWatermark = undefined

@@ -1,4 +1,7 @@
-/** Who may ask this node for something as the link coordinator: the leader of `__lockstep_state` in its newest leader epoch that was heard of. Asked for every call of another node. */
+/**
+ * Who may ask this node for something as the link coordinator: the leader of `__lockstep_state` in its newest leader
+ * epoch that was heard of. Asked for every call of another node.
+ */
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
 
 /** What a node says of itself as the link coordinator. */
@@ -17,7 +20,10 @@ export class CoordinatorTerms {
     this.#state = state
   }
 
-  /** Why that node is not the link coordinator; undefined = it is, and older terms are over from now on. Its metadata may be newer than ours. */
+  /**
+   * Why that node is not the link coordinator; undefined = it is, and older terms are over from now on. Its metadata
+   * may be newer than ours.
+   */
   refusal(claimed: ClaimedTerm): string | undefined {
     const { leader = -1, leaderEpoch = -1 } = this.#state() ?? {}
     const known = leaderEpoch > this.#newest.term ? { nodeId: leader, term: leaderEpoch } : this.#newest

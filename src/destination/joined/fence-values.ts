@@ -1,4 +1,7 @@
-/** What keeps clients from writing a mirror that a Java broker may come to lead: topic configs and ACLs. Pure; JoinedFence puts them on and takes them off. */
+/**
+ * What keeps clients from writing a mirror that a Java broker may come to lead: topic configs and ACLs. Pure;
+ * JoinedFence puts them on and takes them off.
+ */
 import {
   type AclEntry,
   type AclImage,

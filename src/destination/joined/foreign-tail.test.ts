@@ -81,7 +81,7 @@ test('a record of others is found behind their markers, also where everything wa
   deepEqual(await foreignTail(log, new Set()), { start: 0, markers: 0, firstRecord: 0 })
 })
 
-test('what a peer mirrored between two lives of this node is no foreign tail', async () => {
+test('what another node mirrored between two lives of this node is no foreign tail', async () => {
   const log = logOf([
     { epoch: 0, offset: 0 },
     { epoch: 2, offset: 1 },

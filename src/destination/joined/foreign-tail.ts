@@ -1,4 +1,7 @@
-/** What others appended to a mirror's log while they led it: found by the leader epochs in which it was mirrored. Asked when this node has come to lead again. */
+/**
+ * What others appended to a mirror's log while they led it: found by the leader epochs in which it was mirrored. Asked
+ * when this node has come to lead again.
+ */
 import { isControl } from '../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 

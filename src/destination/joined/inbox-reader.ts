@@ -1,4 +1,7 @@
-/** Reads `__lockstep_inbox` while this node is the link coordinator: from its present end on, since whoever proposes does it again. Used by the state topic of a joined node. */
+/**
+ * Reads `__lockstep_inbox` while this node is the link coordinator: from its present end on, since whoever proposes
+ * does it again.
+ */
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'

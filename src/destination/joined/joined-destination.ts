@@ -1,4 +1,7 @@
-/** A Kafka cluster that this node has joined as the link engine's Destination: topics placed on Lockstep nodes and Java brokers, groups asked of their coordinators over the network. Made by the composition root. */
+/**
+ * A Kafka cluster that this node has joined as the link engine's Destination: topics placed on Lockstep nodes and Java
+ * brokers, groups asked of their coordinators over the network.
+ */
 
 import type { Connections } from '../../client/shared-requests.ts'
 import { Batcher } from '../../core/batcher.ts'
@@ -33,8 +36,7 @@ import { type ListedKind, listGroupIds } from './group-listing.ts'
 import type { GroupRequests } from './group-requests.ts'
 import type { JoinedFence } from './joined-fence.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
-import type { NodeLogs } from './node-logs.ts'
-import { OtherNodeLog } from './other-node-log.ts'
+import { type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
 import type { TransactionAborts } from './transaction-aborts.ts'
 

@@ -1,10 +1,12 @@
-/** Does with the logs of mirror partitions that this node leads what the link coordinator on another node asks. The node's peer calls come here, after it was looked at whether the caller is that. */
+/**
+ * Does with the logs of mirror partitions that this node leads what the link coordinator on another node asks. Calls
+ * between nodes come here, after it was looked at whether the caller is that.
+ */
 
 import { messageOf } from '../../core/errors.ts'
 import { retentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { NodeLog } from '../../link/ports/index.ts'
-import { MirrorLogConflict } from '../../link/ports/index.ts'
+import { MirrorLogConflict, type NodeLog } from '../../link/ports/index.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import {
   type LogAnswer,

@@ -1,4 +1,7 @@
-/** One of Lockstep's own topics that is written by the link coordinator without being led by it: read and produced to over the network. `__lockstep_status` of a joined cluster. */
+/**
+ * One of Lockstep's own topics that is written by the link coordinator without being led by it: read and produced to
+ * over the network. `__lockstep_status` of a joined cluster.
+ */
 import type { StateLog, StateRecord } from '../../link/ports/index.ts'
 import { ReplayedTopic } from '../replayed-topic.ts'
 import { CommittedReader, type CommittedReaderOptions } from './committed-reader.ts'

@@ -1,4 +1,7 @@
-/** What one Lockstep node asks another about the log of a mirror partition that the other leads, and its answers, as they travel. Spoken by OtherNodeLog and MirrorLogService. */
+/**
+ * What one Lockstep node asks another about the log of a mirror partition that the other leads, and its answers, as
+ * they travel. Spoken by OtherNodeLog and MirrorLogService.
+ */
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'

@@ -9,8 +9,7 @@ import { MirrorLogConflict } from '../../link/ports/index.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { MirrorLogService } from './mirror-log-service.ts'
 import type { LogRequest } from './node-log-calls.ts'
-import { NodeLogs } from './node-logs.ts'
-import { OtherNodeLog } from './other-node-log.ts'
+import { NodeLogs, OtherNodeLog } from './other-node-log.ts'
 
 const topicId = randomUuid()
 

@@ -1,13 +1,19 @@
-/** The log of a mirror partition that another Lockstep node leads: looked at, read and ended there. Opened by the joined destination for the link coordinator; nothing is mirrored into it from here. */
+/**
+ * The log of a mirror partition that another Lockstep node leads: looked at, read and ended there. Opened by the joined
+ * destination for the link coordinator; nothing is mirrored into it from here.
+ */
 
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { MirrorLogState, NodeLog, OpenTransaction } from '../../link/ports/index.ts'
+import { nodeCallBatches, type SendToNode } from './node-call-batches.ts'
 import {
+  answerOf,
   heardTransaction,
   type LogAnswer,
   type LogOperation,
   type LogRequest,
+  type LogResult,
   type ToldProducers,
 } from './node-log-calls.ts'
 
@@ -108,5 +114,18 @@ export class OtherNodeLog implements NodeLog {
     this.#state = answer.state
     this.#producers = answer.producers ?? this.#producers
     return answer
+  }
+}
+
+/** Sends log requests to the nodes that lead the partitions. Concurrent requests to one node share a call. */
+export class NodeLogs {
+  readonly #call: (nodeId: number, request: LogRequest) => Promise<LogResult>
+
+  constructor({ send }: { readonly send: SendToNode<LogRequest, LogResult> }) {
+    this.#call = nodeCallBatches(send)
+  }
+
+  async call(nodeId: number, request: LogRequest): Promise<LogAnswer> {
+    return answerOf(await this.#call(nodeId, request))
   }
 }

@@ -1,4 +1,6 @@
-/** Proposals of this node on their way: sent to the inbox, again and again, until the state shows what became of them. Used by the state topic of a joined node. */
+/**
+ * Proposals of this node on their way: sent to the inbox, again and again, until the state shows what became of them.
+ */
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { NotLinkCoordinator, type StateRecord } from '../../link/ports/index.ts'

@@ -42,7 +42,10 @@ export function encodeProposal({ sender, decidedAt, records }: InboxProposal, si
   return Buffer.concat([version, signatures.sign(body), body])
 }
 
-/** `forged`: no node that has our keys has made it. Undefined = another version's, or no proposal: its sender will see that nothing comes of it. */
+/**
+ * `forged`: no node that has our keys has made it. Undefined = another version's, or no proposal: its sender will see
+ * that nothing comes of it.
+ */
 export function decodeProposal(
   value: Buffer | null,
   signatures: ProposalSignatures,

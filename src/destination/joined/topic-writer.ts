@@ -1,4 +1,7 @@
-/** Produces to one of Lockstep's own topics like any client, acknowledged by all in-sync replicas: proposals to the link coordinator, and what it publishes. */
+/**
+ * Produces to one of Lockstep's own topics like any client, acknowledged by all in-sync replicas: proposals to the link
+ * coordinator, and what it publishes.
+ */
 
 import type { Connections } from '../../client/shared-requests.ts'
 import { messageOf } from '../../core/errors.ts'

@@ -1,5 +1,5 @@
 /** Cutovers and readiness reports as REST sees them. Part of the engine's API. */
-import type { MirrorSelection } from './engine-words.ts'
+import type { MirrorSelection } from './statuses.ts'
 
 export const cutoverStates = [
   'PREPARING',

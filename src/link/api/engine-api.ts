@@ -3,20 +3,16 @@ import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-action
 import type { Uuid } from '../../core/uuid.ts'
 import type { LinkCheck } from './check-list.ts'
 import type { CutoversApi } from './cutover-api.ts'
-import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './engine-words.ts'
 import type { EventsApi } from './event-api.ts'
-import type { GroupOffsetAge, GroupOffsetView } from './group-offset-view.ts'
-import type { ReversalView, StopPoint, StrandedView } from './mirror-ends.ts'
 import type { SourceTopicsApi } from './source-topics-api.ts'
+import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './statuses.ts'
 import type { VerificationsApi } from './verification-api.ts'
 
 export type { LinkCheck } from './check-list.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
-export type { LinkState, MirrorSelection, MirrorState, MirrorStatus } from './engine-words.ts'
 export { everythingKept, type LinkEngineEvent, type NumberedEvent } from './event-api.ts'
-export type { GroupOffsetView } from './group-offset-view.ts'
-export type { ReversalView, StopPoint } from './mirror-ends.ts'
 export type { TopicExplanation } from './source-topics-api.ts'
+export type { LinkState, MirrorSelection, MirrorState, MirrorStatus } from './statuses.ts'
 export type { VerificationView, VerifiedPartitionView } from './verification-api.ts'
 
 export interface LinkConfigView {
@@ -341,3 +337,77 @@ export interface SecretKeyReset {
   readonly replacedKeyId: string | undefined
   readonly unreadable: readonly UnreadableSecret[]
 }
+
+/** Where a mirror ended, and how it changed roles with its source, as REST sees it; part of engine-api. */
+export interface StopPoint {
+  readonly partition: number
+  /** End of what came from the source, before any marker of ours. */
+  readonly stopOffset: number
+  readonly lastSourceEpoch: number | null
+  readonly stopTimeMs: number
+}
+
+export interface ReversalView {
+  /** What it was when the reverse began. */
+  readonly role: 'MIRROR' | 'SOURCE'
+  /** State of the counterpart as read last; null = it is an ordinary topic, UNKNOWN = it was not read. */
+  readonly peerStatus: string | null
+  readonly peerReason: string | null
+  /** How long nobody could write either of both; null = not over. */
+  readonly readOnlyMs: number | null
+  /** Transactions that were open at the old source, and were aborted. */
+  readonly abortedTransactions: number
+}
+
+/** What the old source has beyond the stop points of a stopped mirror. */
+export interface StrandedView {
+  /** A count of offsets, which includes transaction markers. */
+  readonly records: number
+  /** Only partitions with stranded records. The end offset is exclusive. */
+  readonly partitions: readonly {
+    readonly partition: number
+    readonly startOffset: number
+    readonly endOffset: number
+  }[]
+  readonly checkedTimeMs: number
+}
+
+/** The offset of one group in one partition of a topic that is mirrored, as the group offset sync sees it. */
+export interface GroupOffsetView {
+  readonly group: string
+  readonly sourceGroup: string
+  /** REMOTE_MIRROR: the topic is this cluster's own, and the group reads the peer's mirror of it. */
+  readonly topicType: 'LOCAL_MIRROR' | 'REMOTE_MIRROR'
+  readonly topic: string
+  readonly partition: number
+  readonly sourceOffset: number
+  /** What the link wrote last, and when; null = nothing since the node started. */
+  readonly syncedOffset: number | null
+  readonly syncedTimeMs: number | null
+  readonly clamped: boolean
+  /** Time since the source was last seen to have the commit that this cluster holds; null = it holds none. */
+  readonly ageMs: number | null
+  readonly state: GroupSyncState
+  readonly reason: string | null
+}
+
+export type GroupSyncState =
+  /** This cluster holds the offset and the metadata of the source's commit, and the sync is running. */
+  | 'SYNCED'
+  /** The commit is not confirmed: the sync is not running, or the commit has changed at this cluster. */
+  | 'STALE'
+  /** The source's offset is outside the mirror's log, so this cluster holds the nearest one. */
+  | 'CLAMPED'
+  /** This cluster holds the offset, but refused the metadata. */
+  | 'INCOMPLETE'
+  /** The topic was promoted or failed over. */
+  | 'STOPPED'
+  | 'SYNCED_BY_PEER'
+  | 'IN_USE'
+  | 'CONFLICT'
+  | 'WAITING'
+  | 'OTHER_TYPE'
+  | 'FAILED'
+
+/** One group's offsets in one topic, summarized over the partitions. */
+export type GroupOffsetAge = Pick<GroupOffsetView, 'group' | 'state' | 'reason' | 'ageMs'>

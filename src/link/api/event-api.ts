@@ -1,5 +1,5 @@
 /** What happens to links and mirrors, as it happens, for whoever listens; part of the engine's API, sent on by REST. */
-import type { LinkState, MirrorStatus, TaskView } from './engine-words.ts'
+import type { LinkState, MirrorStatus, TaskView } from './statuses.ts'
 
 interface Common {
   /** Wall clock. */

@@ -1,4 +1,7 @@
-/** Port: the engines of other nodes of this cluster, which mirror the partitions that they lead; what the link coordinator asks of them. A standalone node has none. */
+/**
+ * Port: the engines of other nodes of this cluster, which mirror the partitions that they lead; what the link
+ * coordinator asks of them. A standalone node has none.
+ */
 import type { Uuid } from '../../core/uuid.ts'
 import type { MirrorLagView } from './engine-api.ts'
 

@@ -10,6 +10,7 @@ import { PROBLEMS_MAX, translateProperties } from './client-properties.ts'
 import { configWarnings } from './config-warnings.ts'
 import { isLinkConfigKey, type LinkConfigKey, linkConfigKeys, linkConfigRows } from './link-config-rows.ts'
 import { includesType, parseNameFilters } from './name-filters.ts'
+import { saslMechanisms } from './sasl-config-rows.ts'
 import {
   incompleteSecurity,
   isHostCheckTypo,
@@ -19,7 +20,6 @@ import {
   tlsVersionProblem,
 } from './security-checks.ts'
 import { isInbound, tunnelConflict } from './tunnel-configs.ts'
-import { unsupportedReason } from './unsupported-values.ts'
 
 type ValueOf<K extends LinkConfigKey> = (typeof linkConfigRows)[K] extends ConfigRow<infer T> ? T : never
 
@@ -169,4 +169,18 @@ function sealed(key: LinkConfigKey, text: string, secrets: SecretBox | undefined
   if (problem !== undefined) throw linkError('LINK_CONFIG_INVALID', { key, problem })
   if (secrets) return secrets.seal(key, text)
   throw linkError('LINK_CONFIG_UNSUPPORTED', { key, value: '(hidden)', reason: 'this node cannot store secrets' })
+}
+
+/** Why this value of this key is refused for now; undefined = it is honoured. */
+export function unsupportedReason(key: keyof typeof linkConfigRows, formatted: string): string | undefined {
+  switch (key) {
+    case 'sasl.mechanism':
+      return saslMechanisms.includes(formatted.toUpperCase())
+        ? undefined
+        : `only ${saslMechanisms.join(', ')} are supported`
+    case 'ssl.keystore.type':
+    case 'ssl.truststore.type':
+      return /^(PEM|PKCS12|JKS)$/i.test(formatted) ? undefined : 'only PEM, PKCS12 and JKS are supported'
+  }
+  return undefined
 }

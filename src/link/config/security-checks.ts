@@ -1,4 +1,4 @@
-/** Checks of security properties that look at a secret before it is sealed, or at several properties together. Pure; called by link-configs. */
+/** Checks of security properties that look at a secret before it is sealed, or at several properties together. Pure. */
 import { messageOf } from '../../core/errors.ts'
 import { parseJaas } from '../../core/jaas.ts'
 import { missingSaslProperty } from './sasl-config-rows.ts'

@@ -6,8 +6,13 @@ import { batchesIn, bytesOfBatch, completeBytes } from '../../protocol/batches/b
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
-import type { KafkaLog } from '../ports/index.ts'
-import { type MirrorLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../ports/index.ts'
+import {
+  type KafkaLog,
+  type MirrorLog,
+  MirrorLogConflict,
+  type MirrorLogState,
+  type OpenTransaction,
+} from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 
 interface StoredBatch {

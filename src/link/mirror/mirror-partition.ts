@@ -5,24 +5,23 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
-import type {
-  EpochEnd,
-  FetchedBatches,
-  FetchPosition,
-  FetchSink,
-  FetchTrouble,
-  MirrorLog,
-  SinkDecision,
+import {
+  type EpochEnd,
+  type FetchedBatches,
+  type FetchPosition,
+  type FetchSink,
+  type FetchTrouble,
+  type MirrorLog,
+  type SinkDecision,
+  SourceError,
 } from '../ports/index.ts'
-import { SourceError } from '../ports/index.ts'
-import type { MirrorTopicError } from '../state/records/mirror-topic-error.ts'
+import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
 import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
-import { divergenceOf } from './partition/epoch-judgement.ts'
 import type { EpochLedger } from './partition/epoch-ledger.ts'
+import { divergenceOf, tailDivergence } from './partition/parting-point.ts'
 import type { IncidentKind, PartitionFigures } from './partition/partition-figures.ts'
 import { cutToSource, type RepairParts, skipDeleted, truncateReported } from './partition/repairs.ts'
-import { tailDivergence } from './partition/tail-divergence.ts'
 import { verifyBatches } from './partition/verify-batches.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */

@@ -1,4 +1,7 @@
-/** Other nodes as the link coordinator uses them: what they fetch is ended and held by it, what they say is kept. Nothing to do where there are none. Made by the engine. */
+/**
+ * Other nodes as the link coordinator uses them: what they fetch is ended and held by it, what they say is kept.
+ * Nothing to do where there are none.
+ */
 import { randomUuid } from '../../core/uuid.ts'
 import type { MirrorRef, PartitionReport } from '../api/node-api.ts'
 import { NodeReports, type NodeReportsOptions } from './node-reports.ts'

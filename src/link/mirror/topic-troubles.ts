@@ -5,7 +5,7 @@ import type { Logger } from '../../core/logger.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import type { MirrorTopicError } from '../state/records/mirror-topic-error.ts'
+import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import type { TopicTrouble } from './mirror-partition.ts'
 
 const errors = {

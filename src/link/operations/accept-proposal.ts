@@ -1,4 +1,7 @@
-/** What the leader of a mirror partition on another node asks the link coordinator to write: looked at, then written as it is. Called by the engine. */
+/**
+ * What the leader of a mirror partition on another node asks the link coordinator to write: looked at, then written as
+ * it is.
+ */
 import type { StateProposal, StateRecord } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

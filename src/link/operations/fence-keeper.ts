@@ -131,7 +131,10 @@ export class FenceKeeper {
     return taken.length
   }
 
-  /** Counted, and kept in the history; `first`: what has happened counts though it cannot be noted, what is tried again until it is noted counts once. */
+  /**
+   * Counted, and kept in the history; `first`: what has happened counts though it cannot be noted, what is tried again
+   * until it is noted counts once.
+   */
   protected async report(topicId: Uuid, { kind, reason, first = 'count' }: TouchedMirror): Promise<void> {
     const { desired, changes, incidents, logger, clock } = this.#context
     const record = [...desired.mirrorsOfTopic(topicId)].find(isFenced)

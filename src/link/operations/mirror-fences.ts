@@ -1,4 +1,7 @@
-/** The write fences of mirrors as the rest of the node sees them: kept while this node is the link coordinator, and asked about always. Part of the engine. */
+/**
+ * The write fences of mirrors as the rest of the node sees them: kept while this node is the link coordinator, and
+ * asked about always. Part of the engine.
+ */
 import type { Uuid } from '../../core/uuid.ts'
 import { isBeingRepaired } from '../mirror/partition/foreign-records.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
@@ -52,7 +55,10 @@ export class MirrorFences extends FenceKeeper {
     return this.#isReplayed() && records.some(({ state }) => state === 'ACTIVE' || state === 'PAUSED')
   }
 
-  /** What configs of a mirror are meant to be where the write fence has values of its own (null = no override); undefined = as they are shown. */
+  /**
+   * What configs of a mirror are meant to be where the write fence has values of its own (null = no override);
+   * undefined = as they are shown.
+   */
   trueConfigs(topicId: Uuid): ReadonlyMap<string, string | null> | undefined {
     return this.#context.topicConfigs.parkedOf(topicId)
   }

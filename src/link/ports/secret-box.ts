@@ -1,4 +1,7 @@
-/** Port: how secrets of link properties are kept in the state topic; node/ implements it with a key of this node, source/ opens what it needs. */
+/**
+ * Port: how secrets of link properties are kept in the state topic; node/ implements it with a key of this node,
+ * source/ opens what it needs.
+ */
 
 export interface SecretBox {
   /** Encrypts the value of a property; the same text gives another result each time. */

@@ -1,10 +1,9 @@
 /** The remote cluster of a link. `src/source` implements it. */
 
 import type { Uuid } from '../../core/uuid.ts'
-import type { ClusterAcls } from './acl-ports.ts'
+import type { AclBinding, ClusterAcls } from './acl-ports.ts'
 import type { EpochEnd, SourceFetcher } from './fetch-sink.ts'
 import type { SourceGroups } from './group-ports.ts'
-import type { SourceAdmin } from './source-admin-ports.ts'
 import type { SourceConnectionSettings } from './source-settings.ts'
 import type { SourceProbe, SourceSurvey } from './source-survey.ts'
 import type { SourceTransaction } from './transaction-ports.ts'
@@ -126,4 +125,19 @@ export interface SourceCluster extends SourceGroups {
   readonly admin: SourceAdmin
   /** Closes all connections and waits for them. */
   close(): Promise<void>
+}
+
+/** The administrative requests that only a cutover sends to a source. Every method rejects with SourceError. */
+export interface SourceAdmin {
+  /** Idempotent. A refusal that a retry cannot change has the failure `authorization`. */
+  createAcls(acls: readonly AclBinding[], signal: AbortSignal): Promise<void>
+  deleteAcls(acls: readonly AclBinding[], signal: AbortSignal): Promise<void>
+  /** The ACLs of one principal that each live broker enforces now, by broker id. */
+  aclsByBroker(principal: string, signal: AbortSignal): Promise<ReadonlyMap<number, readonly AclBinding[]>>
+  /**
+   * The leaders' log end offsets, by topic and partition. Unlike high watermarks, they include records that were
+   * acknowledged with acks=1, or will be acknowledged with acks=all, and are not replicated yet.
+   */
+  logEndOffsets(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, readonly number[]>>
+  scramUsers(signal: AbortSignal): Promise<readonly string[]>
 }

@@ -1,4 +1,7 @@
-/** Rounds of the group offset syncs over one connection of a link, with what they need of it. Made by the link's tasks; previews of promotes ask with the same parts. */
+/**
+ * Rounds of the group offset syncs over one connection of a link, with what they need of it. Made by the link's tasks;
+ * previews of promotes ask with the same parts.
+ */
 import type { Uuid } from '../../core/uuid.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { parseNameFilters } from '../config/name-filters.ts'

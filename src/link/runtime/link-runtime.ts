@@ -125,7 +125,10 @@ export class LinkRuntime {
     return record?.topicId === topicId && record.state !== 'STOPPED' && this.#shouldFetch(record)
   }
 
-  /** Nothing of this mirror is fetched here from when it resolves until the function is called. Not through the queue: a task that holds may be waited for by what runs in it. */
+  /**
+   * Nothing of this mirror is fetched here from when it resolves until the function is called. Not through the queue: a
+   * task that holds may be waited for by what runs in it.
+   */
   async holdFetching(mirrorTopic: string): Promise<() => void> {
     const release = () => {
       this.#withheld.delete(mirrorTopic)

@@ -1,7 +1,7 @@
 /** The periodic tasks of one link over one connection to its source; made by the link runtime. */
 
 import type { Uuid } from '../../core/uuid.ts'
-import type { TaskError } from '../api/engine-words.ts'
+import type { TaskError } from '../api/statuses.ts'
 import { parseAclFilters } from '../config/acl-filters.ts'
 import { partitionSyncPeriodMs } from '../config/connection-settings.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
@@ -91,7 +91,10 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
   const isPromoting = () => parts.desired.mirrorsOf(link.linkId).some(isPromoted)
   const task = (name: string, options: Omit<SyncTaskOptions, 'name' | 'clock' | 'logger'>) =>
     new SyncTask({
-      ...{ name, ...options, clock, logger },
+      name,
+      ...options,
+      clock,
+      logger,
       work: async signal => (isLocal(name) || parts.coordinates() ? await options.work(signal) : []),
     })
   // Without filters there is nothing to sync. The periodic task reports that, and a promote does not wait for it.
@@ -125,7 +128,9 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
       isConfigured: () => link.configs.must('auto.create.mirror.topics.enable'),
     }),
     task('PeerCheck', {
-      ...{ periodMs: () => peerCheckPeriodMs, work: peerRound(parts, link), isConfigured: isBidirectional },
+      periodMs: () => peerCheckPeriodMs,
+      work: peerRound(parts, link),
+      isConfigured: isBidirectional,
     }),
     task('Reversal', {
       periodMs: () => reversalPeriodMs(parts.desired.mirrorsOf(link.linkId), clock.nowMs()),

@@ -1,4 +1,7 @@
-/** What this node's engine does for the link coordinator on another node: ends and holds fetching of what is mirrored here, and tells how it stands. The node's peer calls come here. */
+/**
+ * What this node's engine does for the link coordinator on another node: ends and holds fetching of what is mirrored
+ * here, and tells how it stands. Calls between nodes come here.
+ */
 import type { Timer } from '../../core/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../api/node-api.ts'

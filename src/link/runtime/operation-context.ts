@@ -1,6 +1,12 @@
 /** What every operation needs, and the questions that most of them ask first. Implemented by the engine. */
 import { linkError } from '../api/errors.ts'
+import { SourceError } from '../ports/index.ts'
+import { linkErrorOf } from '../state/link-health.ts'
+import type { MirrorId } from '../state/mirror-changes.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { MirrorTopicEvent } from '../state/records/mirror-topic-state.ts'
+import { transition } from '../state/transition.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { LinkRuntime } from './link-runtime.ts'
 
@@ -27,4 +33,37 @@ export function requireLink(context: Pick<OperationContext, 'desired'>, name: st
   const problem = context.desired.problemOf(link.linkId)
   if (problem !== undefined) throw linkError('STATE_RECORD_UNREADABLE', { link: name, reason: problem })
   return link
+}
+
+/** The record that would change. Throws MIRROR_NOT_FOUND or the table's refusal. */
+export function assertTransition(
+  context: Pick<OperationContext, 'desired' | 'changes'>,
+  id: MirrorId,
+  event: MirrorTopicEvent,
+): MirrorRecord {
+  const record = context.changes.current(id)
+  const linkName = context.desired.link(id.linkId)?.name ?? id.linkId
+  transition(record, { event, linkName, reason: '', timeMs: 0 })
+  return record
+}
+
+/** What runs for the link, with its connection. Throws COORDINATOR_NOT_AVAILABLE until it was started. */
+export function requireRunning(context: Pick<OperationContext, 'desired' | 'runtime'>, linkId: LinkRecord['linkId']) {
+  const runtime = context.runtime(linkId)
+  const { source, status } = runtime ?? {}
+  if (runtime && source && status) return { runtime, source, status }
+  const link = context.desired.link(linkId)
+  if (link?.mode === 'SOURCE') throw linkError('LINK_IS_SOURCE_SIDE', { link: link.name })
+  throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'the link has not been started on this node yet' })
+}
+
+/** The answer to questions; a failure of the source becomes SOURCE_NOT_AVAILABLE of that link. */
+export async function askSource<T>(link: string, questions: () => Promise<T>): Promise<T> {
+  try {
+    return await questions()
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error
+    const detail = { link, error: linkErrorOf(error.failure), reason: error.message }
+    throw linkError('SOURCE_NOT_AVAILABLE', detail, error)
+  }
 }

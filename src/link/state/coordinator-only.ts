@@ -1,4 +1,7 @@
-/** The destination as the engine uses it: what changes the cluster is begun by the link coordinator alone, and looked at right before. Made by the engine. */
+/**
+ * The destination as the engine uses it: what changes the cluster is begun by the link coordinator alone, and looked at
+ * right before.
+ */
 import { type Destination, NotLinkCoordinator, type WriteFence } from '../ports/index.ts'
 
 /** Methods by which a coordinator that was deposed could get in the way of its successor. */

@@ -1,4 +1,7 @@
-/** Is this node the link coordinator? Replays the state, takes over where this node leads it, and notices when that is over. Run by the engine. */
+/**
+ * Is this node the link coordinator? Replays the state, takes over where this node leads it, and notices when that is
+ * over.
+ */
 import { Backoff } from '../../core/backoff.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'

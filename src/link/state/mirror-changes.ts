@@ -162,3 +162,6 @@ export class MirrorChanges {
     return this.#desired.link(linkId)?.name ?? linkId
   }
 }
+
+/** The queue in which operations on one mirror run; used by operations, the reconciler and the walk of a reverse. */
+export const mirrorQueue = ({ linkId, mirrorTopic }: MirrorId): string => `mirror/${linkId}/${mirrorTopic}`

@@ -32,7 +32,10 @@ export class MirrorTopicConfigs {
     return { value: override ?? inherited, overridden: override !== undefined, inherited }
   }
 
-  /** True overrides of a topic that is a mirror by keys that the fence has other values for; undefined = it is none, or there are no such keys. */
+  /**
+   * True overrides of a topic that is a mirror by keys that the fence has other values for; undefined = it is none, or
+   * there are no such keys.
+   */
   parkedOf(topicId: Uuid): ReadonlyMap<string, string | null> | undefined {
     const { parkedConfigs } = this.#destination.fence
     const record = parkedConfigs.size > 0 ? this.#fenced(topicId) : undefined

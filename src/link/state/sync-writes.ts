@@ -1,4 +1,7 @@
-/** Writes of a link's syncs to its mirrors that are under way: a stop waits for them, so that nothing of a stopped topic is written any more. */
+/**
+ * Writes of a link's syncs to its mirrors that are under way: a stop waits for them, so that nothing of a stopped topic
+ * is written any more.
+ */
 export class SyncWrites {
   readonly #running = new Set<Promise<unknown>>()
 

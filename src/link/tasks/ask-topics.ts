@@ -1,5 +1,5 @@
 /** One question about many source topics, so that a topic that may not be asked about hides no other; sync tasks ask through it. */
-import type { TaskError } from '../api/engine-words.ts'
+import type { TaskError } from '../api/statuses.ts'
 import { taskErrorOf } from './sync-task.ts'
 
 /** If the call for all topics fails, each gets its own call, and those share one request. Rejects if the only topic fails. */

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TaskError } from '../api/engine-words.ts'
+import type { TaskError } from '../api/statuses.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { mergedRounds } from './merged-rounds.ts'
 

@@ -1,5 +1,5 @@
 /** Rounds of a sync one after the other, also where several tasks want them; used by the link's tasks. */
-import type { TaskError } from '../api/engine-words.ts'
+import type { TaskError } from '../api/statuses.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
 /** One round of a task over mirrors of one link. */

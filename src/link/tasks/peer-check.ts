@@ -1,5 +1,5 @@
 /** PeerCheck: is the other half of a bidirectional link there, and does it fit? Run by the link's tasks. */
-import type { TaskError } from '../api/engine-words.ts'
+import type { TaskError } from '../api/statuses.ts'
 import { peerOf, takesOtherId } from '../remote/status/peer-link.ts'
 import type { SourceStatusView } from '../remote/status/source-chain.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'

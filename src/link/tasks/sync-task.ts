@@ -3,7 +3,7 @@
 import type { Clock, Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { TaskError } from '../api/engine-words.ts'
+import type { TaskError } from '../api/statuses.ts'
 import { SourceError, type SourceFailure } from '../ports/index.ts'
 
 export interface SyncTaskOptions {

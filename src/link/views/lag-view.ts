@@ -1,4 +1,7 @@
-/** How far mirrors are behind, partition by partition: figures of this node for what it leads, of other nodes for the rest. Used by the views and by verbs. */
+/**
+ * How far mirrors are behind, partition by partition: figures of this node for what it leads, of other nodes for the
+ * rest.
+ */
 import type { LinkView, MirrorLagView } from '../api/engine-api.ts'
 import type { PartitionReport } from '../api/node-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'

@@ -1,16 +1,14 @@
 /** The events of an engine: what its records tell, and what a sampler sees between them. Made by the engine. */
 
-import type { EventSubscription, EventsApi, NumberedEvent } from '../api/event-api.ts'
-import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { EventSubscription, EventsApi, NumberedEvent, StateEvent } from '../api/event-api.ts'
+import type { MirrorRecord, StateChange } from '../state/records/mirror-record.ts'
 import type { StateChangeRecord } from '../state/records/record-codec.ts'
 import { recordKinds } from '../state/records/state-key.ts'
 import { EventLog } from './event-log.ts'
 import { EventSampler } from './event-sampler.ts'
 import { lagViews } from './lag-view.ts'
 import { linkView } from './link-view.ts'
-import type { ViewParts } from './mirror-view.ts'
-import { shownMirror } from './mirror-view.ts'
-import { stateEvents } from './state-events.ts'
+import { shownMirror, type ViewParts } from './mirror-view.ts'
 
 export class LinkEvents implements EventsApi {
   readonly #context: ViewParts
@@ -71,3 +69,31 @@ function mirrorOf(change: StateChangeRecord): Pick<MirrorRecord, 'linkId' | 'mir
   if (change.kind !== 'removed' || change.key.kind !== recordKinds.mirror) return undefined
   return { linkId: change.key.scope, mirrorTopic: change.key.name }
 }
+
+/** One event per new entry of the history, and one if the mirror went. `next` undefined = its record is gone. */
+export function stateEvents(
+  { linkName, nowMs }: { readonly linkName: string; readonly nowMs: number },
+  previous: MirrorRecord | undefined,
+  next: MirrorRecord | undefined,
+): StateEvent[] {
+  const common = { type: 'state', linkName } as const
+  if (!next) {
+    if (!previous) return []
+    const gone = { status: null, previousStatus: previous.state, event: 'delete', reason: null, timeMs: nowMs }
+    return [{ ...common, mirrorTopicName: previous.mirrorTopic, ...gone }]
+  }
+  const known = previous?.topicId === next.topicId ? previous.history.at(-1) : undefined
+  const from = known ? next.history.findLastIndex(entry => isSame(entry, known)) + 1 : 0
+  return next.history.slice(from).map(({ state, event, reason, timeMs }, index) => ({
+    ...common,
+    mirrorTopicName: next.mirrorTopic,
+    status: state,
+    previousStatus: next.history[from + index - 1]?.state ?? null,
+    event,
+    reason,
+    timeMs,
+  }))
+}
+
+const isSame = (a: StateChange, b: StateChange): boolean =>
+  a.timeMs === b.timeMs && a.state === b.state && a.event === b.event && a.reason === b.reason

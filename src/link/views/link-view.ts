@@ -4,8 +4,7 @@ import type { LinkState, LinkView } from '../api/engine-api.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
-import type { ViewParts } from './mirror-view.ts'
-import { categoryCounts, linkFigures } from './mirror-view.ts'
+import { categoryCounts, linkFigures, type ViewParts } from './mirror-view.ts'
 
 /** Sync tasks; those that this version does not run are NOT_CONFIGURED. */
 export const taskNames = [

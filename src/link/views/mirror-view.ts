@@ -1,14 +1,16 @@
 /** Mirror topics as REST shows them, from records and live figures of one moment; called by the engine. */
+
 import { mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { LinkView, MirrorHistoryEntry, MirrorStatus, MirrorView } from '../api/engine-api.ts'
+import type { LinkView, MirrorHistoryEntry, MirrorStatus, MirrorView, ReversalView } from '../api/engine-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
+import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { verbsOf } from '../state/transition.ts'
+import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
 import { loopMessage } from '../tasks/topics/chain-check.ts'
 import { copyFigures, type Live, lagViews, liveOf, partitionState } from './lag-view.ts'
-import { reversalView } from './reversal-view.ts'
 import { deleteRetentionRatio, withTombstoneRisk } from './tombstone-risk.ts'
 
 export type ViewParts = Pick<OperationContext, 'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime'>
@@ -156,4 +158,28 @@ function promotionReason({ reason }: MirrorRecord, topic: MirrorTopic | undefine
   const partition = waiting.findIndex(text => text !== undefined)
   if (partition >= 0) return `waiting for partition ${partition}: ${waiting[partition]}`
   return errors[0] === undefined ? (reason ?? null) : `waiting: ${errors[0].message}`
+}
+
+/** How a topic that changes roles is shown: with what is known of its counterpart. Called by the view of mirrors. */
+export function reversalView(record: MirrorRecord, runtime: LinkRuntime | undefined): ReversalView | null {
+  const { reversal, linkId, mirrorTopic, sourceTopicId } = record
+  if (!reversal) return null
+  const view = runtime?.status?.latest
+  const contents = view?.kind === 'read' || view?.kind === 'failed' ? view.contents : undefined
+  const source = contents && peerReversal(contents, record)
+  const isMirror = isOldMirror(record)
+  return {
+    role: isMirror ? 'MIRROR' : 'SOURCE',
+    peerStatus: contents
+      ? (contents.mirrorOf(linkId, { mirrorTopic, topicId: sourceTopicId })?.state ?? null)
+      : 'UNKNOWN',
+    peerReason: source && source.reason !== '' ? source.reason : null,
+    readOnlyMs: reversal.windowMs ?? null,
+    abortedTransactions: reversal.abortedTransactions || (isMirror && source?.abortedTransactions) || 0,
+  }
+}
+
+function isOldMirror({ state, reversal, failedFrom }: MirrorRecord): boolean {
+  if (state === 'FAILED') return failedFrom === 'PENDING_SYNCHRONIZE' || failedFrom === 'PENDING_STOPPED'
+  return state === 'PENDING_SYNCHRONIZE' || state === 'PENDING_STOPPED' || (state === 'STOPPED' && !reversal?.withdrawn)
 }

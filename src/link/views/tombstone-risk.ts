@@ -2,8 +2,7 @@
 
 import { compactionOf } from '../mirror/gaps/compaction.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import type { LagParts } from './lag-view.ts'
-import { copyFigures } from './lag-view.ts'
+import { copyFigures, type LagParts } from './lag-view.ts'
 
 const warningRatio = 0.5
 /** With a lower delete.retention.ms, the latency of a healthy mirror would raise the warning. */

@@ -5,7 +5,7 @@ import type { JoinedDestination } from '../../destination/joined/joined-destinat
 import { JoinedStateTopic } from '../../destination/joined/joined-state-topic.ts'
 import { MirrorLogService } from '../../destination/joined/mirror-log-service.ts'
 import { NetworkTopicLog } from '../../destination/joined/network-topic-log.ts'
-import { NodeLogs } from '../../destination/joined/node-logs.ts'
+import { NodeLogs } from '../../destination/joined/other-node-log.ts'
 import { OwnTopic } from '../../destination/joined/own-topic.ts'
 import type { ProposalSignatures } from '../../destination/joined/proposal-codec.ts'
 import { TopicWriter } from '../../destination/joined/topic-writer.ts'

@@ -1,10 +1,10 @@
 /** Reads a mirror partition and its source batch by batch, for the searches for lost markers and lost tombstones. */
-import type { MirrorLog } from '../../ports/index.ts'
+
 import { setImmediate as yieldThread } from 'node:timers/promises'
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { verifyBatch } from '../../../protocol/batches/verify-batch.ts'
-import type { SourceCluster } from '../../ports/index.ts'
+import type { MirrorLog, SourceCluster } from '../../ports/index.ts'
 import type { ReadBatch } from '../partition/batch-reader.ts'
 import { askBounds, type BothCopies } from '../partition/compare-batches.ts'
 

@@ -1,4 +1,7 @@
-/** Is one batch of a mirror the same at its source? CRCs first; record by record where either was compacted. Used for resume and truncation. */
+/**
+ * Is one batch of a mirror the same at its source? CRCs first; record by record where either was compacted. Used for
+ * resume and truncation.
+ */
 
 import { type BatchHeader, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'

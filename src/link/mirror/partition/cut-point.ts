@@ -1,4 +1,7 @@
-/** Where the log of a former source and that of the mirror that took over from it part: a recorded stop says where to look, CRCs decide. Changes nothing; called by plan-restore. */
+/**
+ * Where the log of a former source and that of the mirror that took over from it part: a recorded stop says where to
+ * look, CRCs decide. Changes nothing.
+ */
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { askBounds, type BothCopies, lastBatchBelow, type SourceBounds } from './compare-batches.ts'
 import { lastSharedBatch } from './last-shared-batch.ts'

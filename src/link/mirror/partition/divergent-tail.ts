@@ -1,8 +1,10 @@
-/** What a restore cuts off one partition: counted when it is decided, exported before it goes. Called by plan-restore and cut-tails. */
+/** What a restore cuts off one partition: counted when it is decided, exported before it goes. */
 
+import { type Clock, sleep } from '../../../core/clock.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn, completeBytes } from '../../../protocol/batches/batch-iteration.ts'
 import type { ReadableLog } from '../../ports/index.ts'
+import { minIsrProblem } from './min-isr.ts'
 
 /** Read at a time. */
 const readBytes = 1024 * 1024
@@ -26,4 +28,23 @@ export async function countRecords(log: ReadableLog, offset: number): Promise<nu
   for await (const bytes of tailFrom(log, offset))
     for (const batch of batchesIn(bytes)) if (!isControl(batch)) records += batch.recordCount
   return records
+}
+
+/** What is on its way to other replicas has this time to arrive; then it is tried again. */
+const replicationMs = 10_000
+const lookMs = 50
+
+/** Whoever may be elected from now on has nothing of what was cut off. Rejects where that takes long. */
+export async function cutEverywhere(clock: Clock, partition: number, log: ReadableLog): Promise<void> {
+  const untilMs = clock.monotonicMs() + replicationMs
+  for (;;) {
+    const { logEndOffset, highWatermark, replicasEnd } = await log.refresh()
+    if (replicasEnd === logEndOffset && highWatermark === logEndOffset) return
+    if (clock.monotonicMs() >= untilMs) {
+      const problem =
+        minIsrProblem(log.state()) ?? `its in-sync replicas have not confirmed the log end offset ${logEndOffset}`
+      throw new Error(`partition ${partition}: ${problem}`)
+    }
+    await sleep(clock, lookMs)
+  }
 }

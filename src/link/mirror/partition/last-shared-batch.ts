@@ -1,4 +1,7 @@
-/** The last batch that two logs have in common, found by comparisons: few of them, however long the logs are and whatever compaction left of either. Asked where a truncated source and its mirror part, and where a restore cuts. */
+/**
+ * The last batch that two logs have in common, found by comparisons: few of them, however long the logs are and
+ * whatever compaction left of either. Asked where a truncated source and its mirror part, and where a restore cuts.
+ */
 import type { BatchHeader } from '../../../protocol/batches/batch-header.ts'
 import {
   type BothCopies,

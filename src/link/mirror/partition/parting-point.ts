@@ -1,9 +1,9 @@
-/** Finds where a mirror and its truncated source part: source epochs say where to look, CRCs decide. Called by the mirror partition. */
+/** Finds where a mirror and its truncated source part: source epochs say where to look, CRCs decide. */
+import { type EpochEnd, SourceError } from '../../ports/index.ts'
 import type { EpochRange } from '../../state/records/source-epochs-record.ts'
 import { askBounds, type BothCopies, compareBatch, lastBatchBelow } from './compare-batches.ts'
-import { divergenceOf } from './epoch-judgement.ts'
+import { endOfEpoch } from './epoch-ledger.ts'
 import { lastSharedBatch } from './last-shared-batch.ts'
-import { epochEndIfSupported } from './tail-divergence.ts'
 
 export interface PartingPoint {
   /** Everything below is common; at or above the mirror's log start. */
@@ -51,4 +51,57 @@ async function commonByEpochs(copies: BothCopies, ranges: readonly EpochRange[])
     return found?.common ?? logEndOffset
   }
   return state.logEndOffset
+}
+
+/** Where an epoch ends at the source. Undefined if the source does not support OffsetForLeaderEpoch. */
+export async function epochEndIfSupported(copies: BothCopies, epoch: number): Promise<EpochEnd | undefined> {
+  const { source, sourceTopic, partition, signal } = copies
+  try {
+    return await source.endOfEpoch(sourceTopic, partition, { epoch, signal })
+  } catch (error) {
+    if (error instanceof SourceError && error.failure === 'unsupported-version') return undefined
+    throw error
+  }
+}
+
+/**
+ * Describes how the mirror's last batch differs from the source. Undefined if it is equal, or if retention or
+ * compaction has left nothing to compare. Rejects with SourceError.
+ */
+export async function tailDivergence(copies: BothCopies): Promise<string | undefined> {
+  const last = await lastBatchBelow(copies.log, copies.log.state().logEndOffset)
+  if (!last) return undefined
+  const bounds = await askBounds(copies)
+  if ((await compareBatch(copies, last, bounds)) !== 'different') return undefined
+  return last.lastOffset >= bounds.latest
+    ? `the source ends at offset ${bounds.latest}, but the mirror has data up to ${last.lastOffset + 1}`
+    : `the source has different records at offsets ${last.baseOffset} to ${last.lastOffset}, the mirror's last batch`
+}
+
+/** What the source's end of an epoch says about a mirror's log. Pure; used wherever histories are compared. */
+export interface Divergence {
+  /** Below it both may be equal; undefined = the answer says nothing about where they part. */
+  readonly common: number | undefined
+  readonly reason: string
+}
+
+/** undefined = the source continues the log. `ranges` describe what is in the log. */
+export function divergenceOf(
+  answer: EpochEnd & { readonly requestedEpoch: number },
+  log: { readonly ranges: readonly EpochRange[]; readonly logStartOffset: number; readonly logEndOffset: number },
+): Divergence | undefined {
+  const { requestedEpoch, epoch, endOffset } = answer
+  const { ranges, logStartOffset, logEndOffset } = log
+  if (epoch < 0 || endOffset < 0)
+    return {
+      common: undefined,
+      reason: `the source has no leader epoch ${requestedEpoch}, the epoch of the mirror's last batch`,
+    }
+  const ours = epoch === requestedEpoch ? logEndOffset : (endOfEpoch(ranges, epoch, logEndOffset) ?? logStartOffset)
+  const common = Math.min(ours, endOffset)
+  if (common >= logEndOffset) return undefined
+  const reason =
+    `the source's epoch ${epoch} ends at offset ${endOffset}, but the mirror has data up to ${logEndOffset} in ` +
+    `epoch ${requestedEpoch}; the logs diverge at offset ${common}`
+  return { common, reason }
 }

@@ -1,4 +1,7 @@
-/** Live figures of one mirror partition, kept over stops and starts of its pipeline; views and other nodes read them as a PartitionReport. */
+/**
+ * Live figures of one mirror partition, kept over stops and starts of its pipeline; views and other nodes read them as
+ * a PartitionReport.
+ */
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { MirrorLogState } from '../../ports/index.ts'
@@ -147,5 +150,18 @@ export class PartitionFigures {
       reason: this.reason ?? null,
       silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
     }
+  }
+}
+
+/** How often which kind of incident happened on this node since it started; /metrics reads it. */
+export class IncidentCounts {
+  readonly #counts = new Map<IncidentKind, number>(incidentKinds.map(kind => [kind, 0]))
+
+  count(kind: IncidentKind): void {
+    this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1)
+  }
+
+  all(): ReadonlyMap<IncidentKind, number> {
+    return this.#counts
   }
 }

@@ -4,7 +4,7 @@ import { BatchError } from '../../../protocol/batches/batch-error.ts'
 import { NO_LEADER_EPOCH, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { nextBatchPosition } from '../../../protocol/batches/batch-iteration.ts'
 import { verifyBatch, verifyBatchAt } from '../../../protocol/batches/verify-batch.ts'
-import type { MirrorTopicError } from '../../state/records/mirror-topic-error.ts'
+import type { MirrorTopicError } from '../../state/records/mirror-topic-state.ts'
 import type { EpochRange } from '../../state/records/source-epochs-record.ts'
 
 export interface VerifyContext {

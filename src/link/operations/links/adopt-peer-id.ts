@@ -1,4 +1,7 @@
-/** Both halves of a bidirectional link were created before either could read of the other, so each has an id of its own: one takes that of the other. Called by the peer check. */
+/**
+ * Both halves of a bidirectional link were created before either could read of the other, so each has an id of its own:
+ * one takes that of the other.
+ */
 import type { Uuid } from '../../../core/uuid.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'

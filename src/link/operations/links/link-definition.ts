@@ -13,11 +13,9 @@ import type { SecretBox } from '../../ports/index.ts'
 import { SourceStatus } from '../../remote/status/source-status.ts'
 import { nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
 import { nameOwner } from '../../remote/topics/topic-facts.ts'
-import { askSource } from '../../runtime/ask-source.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
+import { askSource, type OperationContext } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
-import type { CreationContext } from '../mirrors/create-mirror.ts'
-import { validateCreation } from '../mirrors/create-mirror.ts'
+import { type CreationContext, validateCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror } from '../mirrors/plan-mirror.ts'
 
 type Context = CreationContext & Pick<OperationContext, 'sources' | 'secrets'>

@@ -3,9 +3,8 @@ import { ZERO_UUID } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
 import type { ReturningTopic, SourceTopicsApi, SourceTopicView, TopicExplanation } from '../../api/source-topics-api.ts'
 import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/index.ts'
-import { topicOrigins } from '../../remote/status/chain-rules.ts'
+import { type TopicOrigin, type TopicOrigins, topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
-import type { TopicOrigin, TopicOrigins } from '../../remote/status/topic-origins.ts'
 import { autoCreateConditions, isObstacle, mayBeMirrored } from '../../remote/topics/topic-conditions.ts'
 import {
   type AtSource,
@@ -15,8 +14,7 @@ import {
   topicFacts,
 } from '../../remote/topics/topic-facts.ts'
 import { topicVerdict } from '../../remote/topics/topic-verdict.ts'
-import { askSource, requireRunning } from '../../runtime/ask-source.ts'
-import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
+import { askSource, type OperationContext, requireLink, requireRunning } from '../../runtime/operation-context.ts'
 import { healthyLink } from '../../state/link-health.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { mirrorView } from '../../views/mirror-view.ts'

@@ -4,20 +4,29 @@
  */
 
 import { messageOf } from '../../../core/errors.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { CreateTopicFailure, DestinationTopic } from '../../ports/index.ts'
-import { nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
-import { nameOwner } from '../../remote/topics/topic-facts.ts'
-import { askSource, requireRunning } from '../../runtime/ask-source.ts'
-import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
+import { topicOrigins } from '../../remote/status/chain-rules.ts'
+import type { DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
+import { autoCreateConditions, isObstacle, nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
+import { linkFacts, nameOwner, ownMirror, topicFacts } from '../../remote/topics/topic-facts.ts'
+import {
+  askSource,
+  linkQueue,
+  type OperationContext,
+  requireLink,
+  requireRunning,
+  topicNameQueue,
+} from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { mirrorCreationStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { mirrorCreationKey } from '../../state/records/state-key.ts'
 import { entryState } from '../../state/transition.ts'
-import { type MirrorPlan, mirrorNameOf, planMirror } from './plan-mirror.ts'
+import { type MirrorPlan, mirrorNameOf, planDiscovered, planMirror } from './plan-mirror.ts'
 
 export type CreationContext = Pick<
   OperationContext,
@@ -189,4 +198,34 @@ function creationError(topic: string, result: { reason: CreateTopicFailure; mess
   if (result.reason === 'exists') return linkError('TOPIC_EXISTS', { topic })
   const code = result.reason === 'invalid' ? 'TOPIC_CREATION_REFUSED' : 'TOPIC_CREATION_FAILED'
   return linkError(code, { topic, reason: messageOf(result.message) })
+}
+
+/**
+ * Resolves when the mirror exists, or when it is not to be created any more: filters, the link and this cluster may have
+ * changed since it was decided. Does not wait for its fetching to begin.
+ */
+export async function createDiscoveredMirror(
+  context: CreationContext,
+  subject: { readonly linkId: Uuid; readonly discovered: DiscoveredTopic },
+  signal: AbortSignal,
+): Promise<void> {
+  const { linkId, discovered } = subject
+  const { runtime, source } = requireRunning(context, linkId)
+  const { name } = discovered.topic
+  const mirrorTopic = `${runtime.configs.must('cluster.link.prefix')}${name}`
+  await context.operations.run(topicNameQueue(mirrorTopic), async () => {
+    const link = context.desired.link(linkId)
+    if (!link || link.deletingSinceMs !== undefined || context.desired.problemOf(linkId) !== undefined) return
+    const { configs } = runtime
+    const origins = topicOrigins(discovered.view, { link, clusterId: context.destination.clusterId })
+    const atSource = { kind: 'found', topic: discovered.topic } as const
+    const facts = topicFacts(context, linkFacts(link, configs, runtime.health), { name, atSource, origins })
+    if (signal.aborted || ownMirror(context, linkId, mirrorTopic) || autoCreateConditions(facts).some(isObstacle))
+      return
+    const request = { replicationFactor: undefined, configs: new Map(), discovered }
+    const plan = await planDiscovered(context, { link, configs, source, mirrorTopic, signal }, request)
+    // Tried again and again: what is refused must not leave an intent and its withdrawal each time.
+    await validateCreation(context, plan.creation)
+    await createPlanned(context, plan)
+  })
 }

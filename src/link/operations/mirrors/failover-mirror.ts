@@ -4,10 +4,8 @@ import { messageOf } from '../../../core/errors.ts'
 import { linkError } from '../../api/errors.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { MirrorLogConflict } from '../../ports/index.ts'
-import { assertTransition } from '../../runtime/assert-transition.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
-import type { MirrorId } from '../../state/mirror-changes.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
+import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phase, Phases } from '../../state/phases.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
@@ -15,8 +13,14 @@ import { withHistory } from '../../state/transition.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
 import { collidingProducers, unprotectedProducers } from '../stop/reset-producers.ts'
-import type { StopContext } from '../stop/stop-mirror.ts'
-import { openEndingLogs, retentionAtRisk, type StopStep, stopMirror, stopPoint } from '../stop/stop-mirror.ts'
+import {
+  openEndingLogs,
+  retentionAtRisk,
+  type StopContext,
+  type StopStep,
+  stopMirror,
+  stopPoint,
+} from '../stop/stop-mirror.ts'
 import { awaitClosedSource, type TakeOver, withdrawalOutlook, withdrawReverse } from './withdraw-reverse.ts'
 
 type Context = StopContext & Pick<OperationContext, 'operations' | 'incidents'>

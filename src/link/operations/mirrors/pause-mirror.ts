@@ -1,10 +1,8 @@
 /** Pause: the mirror stays where it is until it is resumed. Called by alter-mirrors. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { assertTransition } from '../../runtime/assert-transition.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
-import type { MirrorId } from '../../state/mirror-changes.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
+import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { pauseWarnings } from '../../views/tombstone-risk.ts'
 import { mirrorPositions, type VerbResult } from '../stop/mirror-positions.ts'
 

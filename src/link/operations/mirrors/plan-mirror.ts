@@ -10,10 +10,9 @@ import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/i
 import { checkedChain } from '../../remote/status/chain-rules.ts'
 import { type MirrorChain, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
-import type { DiscoveredTopic } from '../../remote/topics/discovered-topic.ts'
+import type { DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import { existsAtSource, mayBeMirrored, requireMet } from '../../remote/topics/topic-conditions.ts'
-import { askSource } from '../../runtime/ask-source.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
+import { askSource, type OperationContext } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
 

@@ -1,15 +1,12 @@
-/** Promote: the mirror becomes writable once it holds everything that its source has. Called by alter-mirrors, carried on by the promotion task. */
+/** Promote: the mirror becomes writable once it holds everything that its source has. */
 
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
-import { askSource, requireRunning } from '../../runtime/ask-source.ts'
-import { assertTransition } from '../../runtime/assert-transition.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
+import { askSource, assertTransition, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
-import type { MirrorId } from '../../state/mirror-changes.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phases } from '../../state/phases.ts'
 import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
 import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'

@@ -1,4 +1,7 @@
-/** Reverse: the mirror becomes writable and its source a mirror of it, without a loss and without copying anew. Called by alter-mirrors; the reversal tasks of both sides walk it to its end. */
+/**
+ * Reverse: the mirror becomes writable and its source a mirror of it, without a loss and without copying anew. Called
+ * by alter-mirrors; the reversal tasks of both sides walk it to its end.
+ */
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { linkError } from '../../api/errors.ts'
@@ -6,12 +9,9 @@ import type { SourceCluster } from '../../ports/index.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isMirroring } from '../../remote/status/status-records.ts'
-import { askSource, requireRunning } from '../../runtime/ask-source.ts'
-import { assertTransition } from '../../runtime/assert-transition.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
+import { askSource, assertTransition, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
-import type { MirrorId } from '../../state/mirror-changes.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phases } from '../../state/phases.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { type MirrorRecord, newReversal } from '../../state/records/mirror-record.ts'
@@ -153,7 +153,10 @@ async function outlook(context: Context, record: MirrorRecord, source: SourceClu
   const ofOpen = `${producers} transaction(s) are open at the source. The source waits for them up to its own timeout (${seconds} s in this cluster), then aborts them.`
   return {
     partitions: logs.map((log, partition) => ({
-      ...{ partition, endOffset: log.state().logEndOffset, stopOffset: null, lastKnownLag: null },
+      partition,
+      endOffset: log.state().logEndOffset,
+      stopOffset: null,
+      lastKnownLag: null,
       waitingFor: waiting[partition] ?? null,
     })),
     openTransactions: producers,

@@ -1,4 +1,7 @@
-/** Failover in the middle of a reverse: which of both copies ends writable is agreed on where the other side answers, and said. Called by failover-mirror. */
+/**
+ * Failover in the middle of a reverse: which of both copies ends writable is agreed on where the other side answers,
+ * and said.
+ */
 
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
@@ -6,8 +9,7 @@ import { linkError } from '../../api/errors.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import type { MirrorId } from '../../state/mirror-changes.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { keepAsStopped } from '../../tasks/reversal/fork-point.ts'
 import { isWalking } from '../../tasks/reversal/mirror-side.ts'

@@ -1,8 +1,10 @@
-/** Cuts the partitions of a topic that is restored to where its counterpart parted, after their tails were exported if that was asked for. Called by continue-restore; every step may be repeated. */
+/**
+ * Cuts the partitions of a topic that is restored to where its counterpart parted, after their tails were exported if
+ * that was asked for. Called by continue-restore; every step may be repeated.
+ */
 
 import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
-import { cutEverywhere } from '../../mirror/partition/cut-everywhere.ts'
-import { tailFrom } from '../../mirror/partition/divergent-tail.ts'
+import { cutEverywhere, tailFrom } from '../../mirror/partition/divergent-tail.ts'
 import type { ExportedTail, ReadableLog, TailExports } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { Phase } from '../../state/phases.ts'

@@ -1,4 +1,7 @@
-/** Everything about a restore that can be found out before anything is cut: is it this topic's counterpart, may it be done, and where does each partition part. Called by restore-mirror, twice: before and after nobody can write any more. */
+/**
+ * Everything about a restore that can be found out before anything is cut: is it this topic's counterpart, may it be
+ * done, and where does each partition part.
+ */
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { linkError } from '../../api/errors.ts'
 import type { BothCopies } from '../../mirror/partition/compare-batches.ts'
@@ -10,8 +13,7 @@ import { peerOf } from '../../remote/status/peer-link.ts'
 import type { MirrorChain } from '../../remote/status/source-chain.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isMirroring } from '../../remote/status/status-records.ts'
-import { askSource, requireRunning } from '../../runtime/ask-source.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
+import { askSource, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { Phase } from '../../state/phases.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { CutRecord } from '../../state/records/mirror-record.ts'

@@ -1,4 +1,7 @@
-/** Up to where both clusters have the same, as far as it is recorded, here or there. Called by plan-restore; comparisons decide whether it is true. */
+/**
+ * Up to where both clusters have the same, as far as it is recorded, here or there. Called by plan-restore; comparisons
+ * decide whether it is true.
+ */
 
 import type { DestinationTopic, SourceTopic } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'

@@ -1,17 +1,17 @@
-/** Truncate-and-restore: a former source becomes the mirror of the cluster that took over from it. Called by alter-mirrors; the reconciler finishes it. */
+/**
+ * Truncate-and-restore: a former source becomes the mirror of the cluster that took over from it. Called by
+ * alter-mirrors; the reconciler finishes it.
+ */
 
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import { linkError } from '../../api/errors.ts'
-import { assertTransition } from '../../runtime/assert-transition.ts'
-import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
-import type { MirrorId } from '../../state/mirror-changes.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { assertTransition, type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
+import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phase, Phases } from '../../state/phases.ts'
 import type { CutRecord, MirrorRecord, RestoreRecord } from '../../state/records/mirror-record.ts'
 import { entryState } from '../../state/transition.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
-import type { RestoreContext } from './continue-restore.ts'
-import { type DecidedRestore, decideRestore, sum } from './continue-restore.ts'
+import { type DecidedRestore, decideRestore, type RestoreContext, sum } from './continue-restore.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
 
@@ -135,7 +135,11 @@ async function decide(context: Context, id: MirrorId, phase: Phase): Promise<Dec
 function resultOf({ cuts, warnings }: DecidedRestore): VerbResult {
   return {
     partitions: cuts.map(({ partition, offset }) => ({
-      ...{ partition, endOffset: offset, stopOffset: null, lastKnownLag: null, waitingFor: null },
+      partition,
+      endOffset: offset,
+      stopOffset: null,
+      lastKnownLag: null,
+      waitingFor: null,
     })),
     openTransactions: 0,
     warnings,

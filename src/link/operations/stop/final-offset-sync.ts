@@ -3,8 +3,7 @@
  * fails the failover and does not wait for a periodic round, which may be stuck on a dead source.
  */
 import { messageOf } from '../../../core/errors.ts'
-import type { AlterMirrorRow } from '../../api/engine-api.ts'
-import type { GroupOffsetAge, GroupOffsetView } from '../../api/group-offset-view.ts'
+import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
 import { SourceError } from '../../ports/index.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

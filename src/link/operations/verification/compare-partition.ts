@@ -58,7 +58,11 @@ export const keysMax = 200_000
 
 export const newProgress = (from: number): ComparisonProgress => ({
   nextOffset: from,
-  ...{ bytes: 0, batches: 0, records: 0, onlyAtSource: 0, onlyAtMirror: 0 },
+  bytes: 0,
+  batches: 0,
+  records: 0,
+  onlyAtSource: 0,
+  onlyAtMirror: 0,
   byRecords: false,
   uncompared: [],
 })
@@ -101,7 +105,8 @@ class PartitionComparison {
     const { overflowedFrom } = this.#keys
     if (overflowedFrom !== undefined)
       this.#progress.uncompared.push({
-        ...{ from: overflowedFrom, to: this.#to },
+        from: overflowedFrom,
+        to: this.#to,
         reason: `more than ${keysMax} keys have records on only one side, so their newest records were not compared`,
       })
     return await newestAgree(this.#ends, this.#keys, { from: this.#range.from, to: this.#to })

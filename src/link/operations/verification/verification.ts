@@ -211,7 +211,10 @@ export class Verification {
         return runtime()?.source
       },
       retryTimeoutMs: runtime()?.configs.must('cluster.link.retry.timeout.ms') ?? 0,
-      ...{ waiting, signal: this.#abort.signal, clock, random },
+      waiting,
+      signal: this.#abort.signal,
+      clock,
+      random,
     })
   }
 }

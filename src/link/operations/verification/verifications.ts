@@ -36,7 +36,10 @@ export class Verifications implements VerificationsApi {
       id: randomUuid(),
       linkId: record.linkId,
       linkName: link,
-      ...{ topics, request, slots: this.#slots, context: this.#context },
+      topics,
+      request,
+      slots: this.#slots,
+      context: this.#context,
     })
     this.#all.set(verification.id, verification)
     this.#forgetOld()

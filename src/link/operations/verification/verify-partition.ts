@@ -1,4 +1,6 @@
-/** Verifies one partition of a mirror: finds out what both ends have, reads them, and says what could not be compared. Run by a verification. */
+/**
+ * Verifies one partition of a mirror: finds out what both ends have, reads them, and says what could not be compared.
+ */
 
 import { messageOf } from '../../../core/errors.ts'
 import { OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'

@@ -1,4 +1,5 @@
 /** What the chain behind a source topic means for a mirror that is to be created; asked by plan-mirror and by the evaluation of topics. */
+
 import { linkError } from '../../api/errors.ts'
 import type { SourceTopic } from '../../ports/index.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
@@ -10,7 +11,6 @@ import {
   type SourceChain,
   type SourceStatusView,
 } from './source-chain.ts'
-import type { TopicOrigins } from './topic-origins.ts'
 
 /** The mirror that is to be: of a topic of the link's remote cluster, under this name. */
 export interface PlannedMirror {
@@ -63,3 +63,19 @@ function chainTo({ link, sourceTopic, mirrorTopic, clusterId }: PlannedMirror, b
   const source = { clusterId: link.remoteClusterId ?? '', topic: sourceTopic.name, topicId: sourceTopic.topicId }
   return mirrorChain({ clusterId, topic: mirrorTopic, topicId: undefined }, source, behind)
 }
+
+/** What the source's own publication says about one of its topics. */
+export type TopicOrigin =
+  | { readonly kind: 'ordinary' }
+  | {
+      readonly kind: 'mirror'
+      /** Of what it is one, for people: `topic 'orders' of cluster X through link 'east'`. */
+      readonly of: string
+      /** The chain of its sources comes back to the topic that is to become its mirror. */
+      readonly isLoop: boolean
+    }
+  /** Nobody can tell; the reason is a clause. `publishesNothing`: the source has no publication, so it is no Lockstep of today. */
+  | { readonly kind: 'unknown'; readonly reason: string; readonly publishesNothing?: boolean }
+
+/** Of a topic that the source has; `mirrorTopic`: the name that its mirror here would have. */
+export type TopicOrigins = (topic: SourceTopic, mirrorTopic: string) => TopicOrigin

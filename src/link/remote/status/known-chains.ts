@@ -1,4 +1,7 @@
-/** The chains behind this cluster's mirrors as far as they are known on this node; learned at creation and by the chain check, published in the status. */
+/**
+ * The chains behind this cluster's mirrors as far as they are known on this node; learned at creation and by the chain
+ * check, published in the status.
+ */
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { MirrorChain } from './source-chain.ts'

@@ -1,4 +1,7 @@
-/** Does the remote cluster of a bidirectional link have the other half of it? Answered from what that cluster publishes; asked at creation, by the peer check and by the verbs that need both sides. */
+/**
+ * Does the remote cluster of a bidirectional link have the other half of it? Answered from what that cluster publishes;
+ * asked at creation, by the peer check and by the verbs that need both sides.
+ */
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'

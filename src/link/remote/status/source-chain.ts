@@ -1,4 +1,7 @@
-/** Is a topic of another cluster a mirror, and of what? Answered from what that cluster publishes; asked at creation, by auto-create and by the chain check. */
+/**
+ * Is a topic of another cluster a mirror, and of what? Answered from what that cluster publishes; asked at creation, by
+ * auto-create and by the chain check.
+ */
 import { messageOf } from '../../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'

@@ -59,7 +59,10 @@ export class StatusPublisher {
     options.chains.onChange(() => this.changed())
   }
 
-  /** It is about to publish for the first time: what others read until then may be old, or nothing. A topic that cannot be written is not waited for. */
+  /**
+   * It is about to publish for the first time: what others read until then may be old, or nothing. A topic that cannot
+   * be written is not waited for.
+   */
   get isDue(): boolean {
     return this.#isStarted && !this.#hasTried
   }

@@ -7,7 +7,7 @@ import { linkError } from '../../api/errors.ts'
 import { decidingFilters, filterText } from '../../config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored, topicNameProblem } from '../../config/topic-rules.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
-import type { TopicOrigin } from '../status/topic-origins.ts'
+import type { TopicOrigin } from '../status/chain-rules.ts'
 import type { AtSource, LinkFacts, NameOwner, TopicFacts } from './topic-facts.ts'
 
 export type ConditionName =

@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorView } from '../../api/engine-api.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
 import type { Destination, SourceTopic } from '../../ports/index.ts'
@@ -10,7 +10,7 @@ import type { DesiredState } from '../../state/desired-state.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import type { TopicOrigin, TopicOrigins } from '../status/topic-origins.ts'
+import type { TopicOrigin, TopicOrigins } from '../status/chain-rules.ts'
 
 /** What the source says of the topic. */
 export type AtSource =

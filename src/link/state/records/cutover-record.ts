@@ -1,8 +1,7 @@
 /** The last cutover of a link. It is a tagged field of the link's record, which older versions skip. */
 
 import { array, bool, float64, int32, list, string, struct } from '../../../protocol/schema/field.ts'
-import type { CutoverRecord } from '../../api/cutover-api.ts'
-import { cutoverStates } from '../../api/cutover-api.ts'
+import { type CutoverRecord, cutoverStates } from '../../api/cutover-api.ts'
 
 export const cutoverFields = struct({
   state: string(),

@@ -1,4 +1,4 @@
-/** What every topic of keyed records has in common: keys are read by every version, values as far as they can be. Used by the codecs of state and status. */
+/** What every topic of keyed records has in common: keys are read by every version, values as far as they can be. */
 import { messageOf } from '../../../core/errors.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { decodeStateKey, type StateKey } from './state-key.ts'

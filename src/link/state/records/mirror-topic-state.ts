@@ -161,7 +161,10 @@ export function followsSource(state: MirrorTopicState): boolean {
   return state === 'ACTIVE' || state === 'PENDING_STOPPED' || state === 'PENDING_SYNCHRONIZE'
 }
 
-/** Does nobody write the topic any more, while its log is still that of an ordinary one? Transactions in it are ended by their coordinator. */
+/**
+ * Does nobody write the topic any more, while its log is still that of an ordinary one? Transactions in it are ended by
+ * their coordinator.
+ */
 export const isOrdinaryLog = (state: MirrorTopicState): boolean =>
   state === 'PENDING_MIRROR' || state === 'PENDING_SETUP_FOR_RESTORE'
 
@@ -182,3 +185,24 @@ export function holdsMirrorLog(state: MirrorTopicState): boolean {
       return false
   }
 }
+
+/** Why a mirror topic or one of its partitions is FAILED: the REST API's MirrorTopicError. */
+export const mirrorTopicErrors = [
+  'UNKNOWN',
+  'NOT_SET',
+  'NO_ERROR',
+  'SOURCE_TOPIC_MAY_BE_DELETED',
+  'SOURCE_TOPIC_ID_CHANGED',
+  'SOURCE_PARTITIONS_DECREASED',
+  'NON_MONOTONIC_LOG_APPEND_EPOCH',
+  'UNEXPECTED_TRUNCATION',
+  'UNSUPPORTED_MESSAGE_FORMAT',
+  'NON_MONOTONIC_SOURCE_EPOCH',
+  'ILLEGAL_STATE',
+  'UNSUPPORTED_MIRROR_STATE',
+  'AUTHORIZATION_ERROR',
+  'CORRUPT_BATCH',
+  'UNALIGNED_BATCH',
+] as const
+
+export type MirrorTopicError = (typeof mirrorTopicErrors)[number]

@@ -1,7 +1,7 @@
 /** AclSync: ACLs of the source are created here, and deleted when they go there, if this link created them. Run by the link's tasks. */
 
 import { isCidr } from '../../../core/cidr.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { AclBinding, SourceCluster } from '../../ports/index.ts'

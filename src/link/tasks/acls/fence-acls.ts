@@ -1,4 +1,7 @@
-/** ACLs that a Lockstep cluster puts on its mirrors to keep clients out: they are no ACLs of the topic, and go with the mirror. ACL sync leaves them out. */
+/**
+ * ACLs that a Lockstep cluster puts on its mirrors to keep clients out: they are no ACLs of the topic, and go with the
+ * mirror. ACL sync leaves them out.
+ */
 import type { AclBinding } from '../../ports/index.ts'
 
 const TOPIC = 2

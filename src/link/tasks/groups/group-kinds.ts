@@ -1,4 +1,7 @@
-/** The kinds of groups whose offsets are synced, and how the ports are asked about each: groups of consumers with committed offsets, and share groups with start offsets. */
+/**
+ * The kinds of groups whose offsets are synced, and how the ports are asked about each: groups of consumers with
+ * committed offsets, and share groups with start offsets.
+ */
 import {
   commitsOffsets,
   type Destination,

@@ -1,7 +1,7 @@
 /** ConsumerOffsetSync and ShareGroupOffsetSync: one round reads the groups at the source and commits their offsets here. */
 
 import { messageOf } from '../../../core/errors.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'

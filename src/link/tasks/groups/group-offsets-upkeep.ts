@@ -5,7 +5,7 @@
  */
 
 import { abortable } from '../../../core/abort.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { StoredCommit } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

@@ -1,6 +1,6 @@
 /** The link coordinator's memory of the offset sync: one row per group and partition. */
 
-import type { GroupSyncState } from '../../api/group-offset-view.ts'
+import type { GroupSyncState } from '../../api/engine-api.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { KeyedQueues } from '../../state/keyed-queues.ts'
 import type { GroupKind } from './group-kinds.ts'

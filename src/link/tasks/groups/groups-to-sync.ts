@@ -1,7 +1,10 @@
-/** What groups have at the other cluster in the topics that a round of the group offset sync is about, held within what is here. Read by group-offsets-sync. */
+/**
+ * What groups have at the other cluster in the topics that a round of the group offset sync is about, held within what
+ * is here.
+ */
 
 import type { Clock } from '../../../core/clock.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor, type NameFilter, type TopicType } from '../../config/name-filters.ts'
 import type { Destination, GroupOffset, MirrorLogState, SourceCluster } from '../../ports/index.ts'
 import { taskErrorOf } from '../sync-task.ts'

@@ -1,5 +1,5 @@
-/** Offsets that groups have in the peer's mirrors of topics of this cluster come back to them (REMOTE_MIRROR). Run by the tasks of bidirectional links beside the sync of their own mirrors. */
-import type { TaskError } from '../../api/engine-words.ts'
+/** Offsets that groups have in the peer's mirrors of topics of this cluster come back to them (REMOTE_MIRROR). */
+import type { TaskError } from '../../api/statuses.ts'
 import { includesType, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { SourceStatusView } from '../../remote/status/source-chain.ts'

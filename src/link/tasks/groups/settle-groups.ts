@@ -1,4 +1,7 @@
-/** Group offsets of a topic that becomes a mirror: none may lie beyond what is cut off, and from then on the link may overwrite them. Called by continue-restore and by reverses. */
+/**
+ * Group offsets of a topic that becomes a mirror: none may lie beyond what is cut off, and from then on the link may
+ * overwrite them.
+ */
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
@@ -7,7 +10,7 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { isBeingRepaired } from '../../mirror/partition/foreign-records.ts'
 import type { GroupOffset } from '../../ports/index.ts'
-import { patiently } from '../../state/patience.ts'
+import { patiently } from '../../state/deadline.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'

@@ -1,7 +1,10 @@
-/** Of which topics a link syncs offsets of groups: those that it mirrors, and those of this cluster that the other half of the link mirrors. Asked by the group offset sync. */
+/**
+ * Of which topics a link syncs offsets of groups: those that it mirrors, and those of this cluster that the other half
+ * of the link mirrors.
+ */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'

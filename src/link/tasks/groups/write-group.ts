@@ -2,7 +2,7 @@
 
 import { abortable } from '../../../core/abort.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { GroupSyncState } from '../../api/group-offset-view.ts'
+import type { GroupSyncState } from '../../api/engine-api.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
 import type { GroupCommit } from '../../ports/index.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'

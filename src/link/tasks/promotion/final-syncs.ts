@@ -1,5 +1,5 @@
 /** The last sync of partitions, configs and group offsets before a promote, once for all topics that have caught up. */
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { GroupSyncStates } from '../groups/group-sync-states.ts'
 

@@ -4,7 +4,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
 import type { HeldNodes } from '../../mirror/other-nodes.ts'
 import type { SourceCluster } from '../../ports/index.ts'

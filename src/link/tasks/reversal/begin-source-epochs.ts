@@ -1,4 +1,4 @@
-/** Where the source epochs of a partition begin that becomes a mirror with what is in it. Called by restores, behind the cut, and by the old source of a reverse. */
+/** Where the source epochs of a partition begin that becomes a mirror with what is in it. */
 import type { ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { sourceEpochsStateRecord } from '../../state/records/record-codec.ts'

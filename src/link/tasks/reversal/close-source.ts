@@ -1,4 +1,7 @@
-/** The old source of a reverse stops being written: its open transactions end or are aborted, and then it is known where it ends. Called by its walk. */
+/**
+ * The old source of a reverse stops being written: its open transactions end or are aborted, and then it is known where
+ * it ends.
+ */
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { NodeLog } from '../../ports/index.ts'

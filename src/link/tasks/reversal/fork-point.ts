@@ -1,4 +1,7 @@
-/** A source that becomes writable again although its mirror may go on without it: where the two part is kept, for the restore that is needed later. Called by the source's walk and by failover. */
+/**
+ * A source that becomes writable again although its mirror may go on without it: where the two part is kept, for the
+ * restore that is needed later.
+ */
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'

@@ -4,8 +4,7 @@
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { cutEverywhere } from '../../mirror/partition/cut-everywhere.ts'
-import { countRecords } from '../../mirror/partition/divergent-tail.ts'
+import { countRecords, cutEverywhere } from '../../mirror/partition/divergent-tail.ts'
 import type { ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { noteReversal, openLogs, type ReversalParts, topicOf } from './reversal-parts.ts'

@@ -22,7 +22,10 @@ export async function giveBack(parts: Parts, record: MirrorRecord, reason: strin
   await finishGivingBack(parts, topicOf(record))
 }
 
-/** Durable when it resolves: from here on nothing takes the topic away from its brokers. `stopPoints`: where its mirror may go on without it. */
+/**
+ * Durable when it resolves: from here on nothing takes the topic away from its brokers. `stopPoints`: where its mirror
+ * may go on without it.
+ */
 export async function decideToGiveBack(
   { changes }: Pick<Parts, 'changes'>,
   record: MirrorRecord,

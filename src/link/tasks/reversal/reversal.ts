@@ -6,13 +6,13 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { type PeerProblem, peerOf } from '../../remote/status/peer-link.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
-import { mirrorQueue } from '../../state/mirror-queue.ts'
+import { mirrorQueue } from '../../state/mirror-changes.ts'
 import { Phases } from '../../state/phases.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { MirrorLook } from '../promotion/mirror-look.ts'
@@ -26,8 +26,7 @@ import {
   noteFollowed,
   walkMirror,
 } from './mirror-side.ts'
-import type { ReversalNeeds } from './reversal-parts.ts'
-import { peerProblem, type ReversalParts, tell, topicOf } from './reversal-parts.ts'
+import { peerProblem, type ReversalNeeds, type ReversalParts, tell, topicOf } from './reversal-parts.ts'
 import { followPeer, walkSource } from './source-side.ts'
 
 const periodMs = { pending: 250, idle: 2000 }

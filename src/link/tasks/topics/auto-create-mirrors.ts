@@ -2,7 +2,7 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import {
   type SourceCluster,
   SourceError,
@@ -10,10 +10,9 @@ import {
   type SourceTopic,
   type SourceTopicConfig,
 } from '../../ports/index.ts'
+import type { TopicOrigins } from '../../remote/status/chain-rules.ts'
 import type { SourceStatusView } from '../../remote/status/source-chain.ts'
-import type { TopicOrigins } from '../../remote/status/topic-origins.ts'
-import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
-import type { DiscoveredTopic } from '../../remote/topics/discovered-topic.ts'
+import type { AutoCreation, DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import { autoCreateConditions, type Condition, isObstacle } from '../../remote/topics/topic-conditions.ts'
 import { type LinkFacts, ownMirror, type TopicsHere, topicFacts } from '../../remote/topics/topic-facts.ts'
 import { retryAfterErrorsMs, taskErrorOf } from '../sync-task.ts'

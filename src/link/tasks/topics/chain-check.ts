@@ -1,5 +1,8 @@
-/** ChainCheck: what is behind each mirror, from what the source publishes; loops that came to be later are told (decision 8). Run by the link's tasks. */
-import type { TaskError } from '../../api/engine-words.ts'
+/**
+ * ChainCheck: what is behind each mirror, from what the source publishes; loops that came to be later are told
+ * (decision 8).
+ */
+import type { TaskError } from '../../api/statuses.ts'
 import type { Destination } from '../../ports/index.ts'
 import { type KnownChains, sourceHop } from '../../remote/status/known-chains.ts'
 import {

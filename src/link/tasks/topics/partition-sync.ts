@@ -1,5 +1,5 @@
 /** PartitionSync: partitions that a source topic gained appear at its mirror, from their first record on. Run by the link runtime. */
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
 import type { MirrorChanges } from '../../state/mirror-changes.ts'

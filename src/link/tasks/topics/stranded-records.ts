@@ -4,8 +4,8 @@
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import type { TaskError } from '../../api/engine-words.ts'
-import type { StrandedView } from '../../api/mirror-ends.ts'
+import type { StrandedView } from '../../api/engine-api.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { SourceCluster, SourceTopic } from '../../ports/index.ts'
 import { isOutage } from '../../remote/status/source-chain.ts'

@@ -1,5 +1,5 @@
 /** TopicConfigsSync: the configs that a link owns stay equal to the source's, local changes are undone. Run by the link runtime. */
-import type { TaskError } from '../../api/engine-words.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import { sourceKeysOf, translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'

@@ -1,4 +1,4 @@
-/** Words that all parts of the engine's API share; read through engine-api.ts. */
+/** The states of links, mirrors and tasks, which all parts of the engine's API share. */
 
 export type LinkState = 'ACTIVE' | 'FAILED' | 'UNAVAILABLE' | 'PAUSED' | 'UNKNOWN'
 
