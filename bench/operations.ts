@@ -73,13 +73,13 @@ try {
 
 async function start(): Promise<World> {
   const version = '4.3.1'
-  const properties = { 'broker.session.timeout.ms': '60000' }
+  const properties = { 'broker.session.timeout.ms': '60000', 'log.retention.ms': '-1' }
   // A broker with 10,000 partitions does not fit in the heap that the tests use.
   const jvmArguments = ['-Xms2g', '-Xmx2g', ...quickJvm, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
   const source = await startDistantSource(
     opened,
     { roundTripMs: Number(values.rtt), bytesPerSecond: 125e6 },
-    { jvmArguments },
+    { properties, jvmArguments },
   )
   const [host] = await Promise.all([
     values.mode === 'joined'

@@ -150,7 +150,8 @@ test('a deleted log is gone, and what a crash leaves of it goes at the next star
     removed = path
     return new Error('killed')
   }
-  await rejects(first.deleteLog('orders', 0))
+  await first.deleteLog('orders', 0)
+  await new Promise(setImmediate)
   fs.failWhen = () => undefined
   fs.kill()
   strictEqual(/^\/data\/orders-0\.[0-9a-f]{32}-delete$/.test(removed ?? ''), true)

@@ -4,6 +4,7 @@ import { Batcher } from '../core/batcher.ts'
 import { forEachBounded } from '../core/bounded-work.ts'
 import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
+import { SerialQueue } from '../core/serial-queue.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { loadCleanShutdown, removeCleanShutdown, saveCleanShutdown } from './clean-shutdown.ts'
 import type { DamagePolicy } from './damage.ts'
@@ -76,6 +77,7 @@ export class LogStore {
   /** As found on disk, for the opening that follows: to read ten thousand small files twice takes its time. */
   readonly #topicIds = new Map<string, Uuid>()
   readonly #busy = new Map<string, Promise<unknown>>()
+  readonly #removals = new SerialQueue()
   readonly #planned = new Set<number>()
   /** A save visits every log, so concurrent callers share one. */
   readonly #saves = new Batcher<undefined, undefined>(
@@ -227,9 +229,18 @@ export class LogStore {
       // Durably before the directory goes, as in setAside.
       this.#checkpoints.forget(name)
       await this.saveCheckpoints()
-      if (log) await log.delete()
+      if (log) this.#removeLater(await log.delete())
       else await this.#fs.removeDirectory(`${this.directory}/${name}`)
     })
+  }
+
+  /** Removing large files takes long, and a promote in joined mode waits for `deleteLog` before it admits producers. */
+  #removeLater(directory: string): void {
+    this.#removals
+      .run(async () => {
+        if (!this.#closed) await this.#fs.removeDirectory(directory)
+      })
+      .catch(error => this.#options.logger.warn('could not remove a deleted log', { directory, error: String(error) }))
   }
 
   /** High watermark as last saved. */
@@ -253,6 +264,7 @@ export class LogStore {
     if (this.#closed) return { clean: false }
     this.#closed = true
     await Promise.allSettled(this.#busy.values())
+    await this.#removals.idle()
     let clean = this.#unverified.size === 0
     await forEachBounded(this.#logs.values(), PARALLEL_CLOSES, async log => {
       if (!(await log.close()).clean) clean = false

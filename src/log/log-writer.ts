@@ -174,8 +174,8 @@ export class LogWriter {
     })
   }
 
-  /** Closes the log and removes its directory. After a crash on the way the next start removes what is left. */
-  delete(of: { topic: string; partition: number }): Promise<void> {
+  /** Closes the log and renames its directory. If the caller does not remove that, the next start does. */
+  delete(of: { topic: string; partition: number }): Promise<string> {
     return this.#queue.run(async () => {
       this.#closed = true
       const { directory, environment, segments } = this.#contents
@@ -186,7 +186,7 @@ export class LogWriter {
         await environment.fs.rename(directory, condemned)
         await environment.fs.syncDirectory(parent)
       })
-      await environment.fs.removeDirectory(condemned)
+      return condemned
     })
   }
 

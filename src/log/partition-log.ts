@@ -291,10 +291,10 @@ export class PartitionLog {
     return await this.#writer.close()
   }
 
-  /** Closes the log and removes its directory. */
-  async delete(): Promise<void> {
+  /** Closes the log and marks its directory as deleted. Resolves to the new path, which the caller removes. */
+  async delete(): Promise<string> {
     await this.cleaning.stop()
-    await this.#writer.delete(this)
+    return await this.#writer.delete(this)
   }
 
   get #parts() {
