@@ -1,6 +1,6 @@
 /** The one test runner, called by `npm test` and `npm run check`: static checks, unit tests, then suites, with one closing summary. */
 import { globSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import { run } from 'node:test'
 import { spec } from 'node:test/reporters'
 import { parseArgs } from 'node:util'
@@ -100,6 +100,7 @@ for (const [name, options] of Object.entries(stages)) {
     if (event.type === 'test:summary') {
       // Each process gives its own summary too; the one of the whole stage names no file.
       if (event.data.file === undefined) addCounts(event.data.counts)
+      else diagnostic(`${basename(event.data.file)} took ${Math.round(event.data.duration_ms / 1000)} s`)
     } else if (!(event.type === 'test:diagnostic' && COUNT.test(event.data.message))) reporter.write(event)
   }
   clearTimeout(silence)
