@@ -1,7 +1,7 @@
 /** The house rules as a test: layering, cycles, names, heads of files. The tables here are the rules. */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { readSourceTree } from './source-tree.ts'
@@ -180,3 +180,11 @@ function importCycles(graph: ReadonlyMap<string, readonly string[]>): string[] {
   for (const path of graph.keys()) visit(path, [])
   return [...cycles]
 }
+
+test('the files that the manual refers to are allowed by the shipped configuration', () => {
+  const allowed = /allowed\.paths=(.*)/.exec(readFileSync('deploy/server.properties', 'utf8'))?.[1]
+  const paths = globSync('docs/*.md').flatMap(
+    page => readFileSync(page, 'utf8').match(/(?<=\$\{file:)\/etc[^:}]*(?=:)/g) ?? [],
+  )
+  deepStrictEqual([...new Set(paths.map(dirname))], [allowed])
+})

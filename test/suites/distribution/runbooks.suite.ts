@@ -77,8 +77,8 @@ function written(text: string, node: LockstepNode): string {
     SECRET: 'link-s3cret',
     PASSWORD: 'admin-s3cret',
     'http://127.0.0.1:8090': node.rest.origin,
-    '/etc/lockstep/link.secret': credentials.file('link.secret'),
-    '/etc/lockstep/source-ca.pem': credentials.file('ca.pem'),
+    '/etc/lockstep/links/link.secret': credentials.file('link.secret'),
+    '/etc/lockstep/links/source-ca.pem': credentials.file('ca.pem'),
   }
   return Object.entries(names).reduce(
     (told, [name, here]) => told.replaceAll(new RegExp(`(?<!\\w)${name}(?!\\w)`, 'g'), here),
