@@ -1,4 +1,4 @@
-/** The list of named checks that creation of a link, its dry run and preflights share; filled by the checks of this folder. */
+/** The list of named checks that creation of a link, its dry run and preflights share. */
 import type { OperationalError } from '../../core/errors.ts'
 
 /** In the order in which they are made and listed. */

@@ -61,6 +61,10 @@ export class TopicTroubles {
     const since = known ?? { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() }
     if (known === undefined) {
       this.#since.set(trouble.kind, since)
+      this.#o.logger.warn('a mirror cannot fetch, and will fail after cluster.link.retry.timeout.ms', {
+        topic: this.#id.mirrorTopic,
+        error: errors[trouble.kind],
+      })
       await this.#store()
     }
     const lastedMs = clock.monotonicMs() - since.monotonicMs

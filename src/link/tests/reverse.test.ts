@@ -156,7 +156,7 @@ test('a reverse says on both sides that the source cannot read of it, and goes o
   await world.pass(20_000, 1000)
   for (const validateOnly of [true, false]) {
     const [row] = await ask(west, 'reverse-and-start-mirror', { validateOnly })
-    match(row?.warnings?.join() ?? '', /^The reverse cannot start while .* is not authorized to read __lockstep_status/)
+    match(row?.warnings?.join() ?? '', /^The reverse waits while .* is not authorized to read __lockstep_status/)
   }
   await world.pass(20_000)
   deepEqual(states(world), ['PENDING_SYNCHRONIZE', undefined])

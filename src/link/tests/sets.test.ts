@@ -118,3 +118,27 @@ test('an error of the final sync blocks the topic that it names, or all topics i
   deepStrictEqual(await blocked('connection refused'), [1, 1])
   deepStrictEqual(await blocked('a: names the wrong topic'), [1, 1])
 })
+
+test('a request with together changes nothing if a name is wrong or a source topic is missing', async () => {
+  const world = await mirroring(['a', 'b'])
+  await world.mirrorAll()
+  for (const verb of ['promote', 'failover'] as const) await run(world, verb, { names: ['a', 'typo'], together: true })
+  deepStrictEqual(statuses(world, ['a']), ['ACTIVE'])
+  world.source.topics.delete('b')
+  await run(world, 'promote', { names: ['a', 'b'], together: true })
+  deepStrictEqual(statuses(world, ['a']), ['ACTIVE'])
+  await world.engine.stop()
+})
+
+test('a failover and its dry run warn that the lag of a paused mirror is out of date', async () => {
+  const world = await mirroring(['a', 'b'])
+  await run(world, 'pause', { names: ['a'] })
+  for (const validateOnly of [true, false]) {
+    const rows = await world.engine.alterMirrors('west', 'failover', { selection: { pattern: '.' }, validateOnly })
+    deepStrictEqual(
+      rows.map(({ warnings }) => /was paused/.test(String(warnings))),
+      [true, false],
+    )
+  }
+  await world.engine.stop()
+})

@@ -190,7 +190,7 @@ export class Cutovers implements CutoversApi {
     await this.#context.linkChanges.update(linkId, link => {
       if (!link.cutover || !applies(link.cutover)) return link
       this.#waitingFor.delete(linkId)
-      this.#context.logger.info('cutover state changes', { link: link.name, ...change })
+      this.#context.logger.info('cutover state changed', { link: link.name, ...change })
       return { ...link, cutover: { ...link.cutover, ...change } }
     })
   }

@@ -16,7 +16,7 @@ import type { VerbResult } from '../stop/mirror-positions.ts'
 import { failOverMirror, previewFailover } from './failover-mirror.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
 import { pauseMirror, previewPause } from './pause-mirror.ts'
-import { groupsOfMirrors, previewPromote, promoteMirror } from './promote-mirror.ts'
+import { assertAllPromotable, groupsOfMirrors, previewPromote, promoteMirror } from './promote-mirror.ts'
 import { previewResume, resumeMirror } from './resume-mirror.ts'
 import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
 
@@ -78,18 +78,26 @@ interface VerbWork {
   /** What is asked once about all topics that were accepted, for their rows. */
   readonly ofAll?: typeof groupsOfMirrors
   /** Asked once about topics that are to stop as one, before any of them is accepted. */
-  readonly assertAll?: typeof assertAllReversible
+  readonly assertAll?: (
+    context: OperationContext,
+    linkId: LinkRecord['linkId'],
+    topics: readonly string[],
+  ) => Promise<void>
 }
 
 const actions: Record<MirrorVerb, VerbWork> = {
   failover: {
     run: failOverMirror,
     preview: previewFailover,
+    assertAll: async ({ changes }, linkId, topics) => {
+      for (const mirrorTopic of topics) changes.current({ linkId, mirrorTopic })
+    },
     prepare: { run: syncOffsetsForFailover, preview: previewOffsetsForFailover },
   },
   promote: {
     run: promoteMirror,
     preview: previewPromote,
+    assertAll: assertAllPromotable,
     ofAll: groupsOfMirrors,
   },
   pause: { run: pauseMirror, preview: previewPause },

@@ -46,13 +46,22 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   }
   const takeOver = options.alone ? undefined : await awaitClosedSource(context, id)
   if (takeOver?.isFork) context.incidents.count('fork')
+  const notes = notesOf(context, id, takeOver)
   const result = await context.operations.run(mirrorQueue(id), () =>
     options.phases.run(async phase => {
       const { topicId } = await accept(context, id, { keeps: keepsRetention(context, id, options), takeOver })
       return continueStop(context, { ...id, topicId }, phase)
     }),
   )
-  return takeOver ? { ...result, warnings: [takeOver.note, ...(result.warnings ?? [])] } : result
+  return { ...result, warnings: [...notes, ...(result.warnings ?? [])] }
+}
+
+function notesOf({ changes, runtime }: Context, id: MirrorId, takeOver: TakeOver | undefined): string[] {
+  if (takeOver) return [takeOver.note]
+  const isPaused = changes.current(id).state === 'PAUSED' || runtime(id.linkId)?.configs.must('cluster.link.paused')
+  return isPaused
+    ? ['mirroring was paused, so the last known lag omits the records that the source received since']
+    : []
 }
 
 /** The topic is again what it was before somebody wanted to make it a mirror; undefined where it is too late for that. */
@@ -120,7 +129,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
   const keeps = keepsRetention(context, id, options)
   const outlook = await fence.outlook(record.topicId, 'failover')
   const { obstacles } = outlook
-  const warnings = [...(takeOver ? [takeOver.note] : []), ...outlook.warnings]
+  const warnings = [...notesOf(context, id, takeOver), ...outlook.warnings]
   const unprotected = unprotectedProducers(context.destination, logs)
   if (unprotected !== undefined)
     warnings.push(`this node must first take over the leadership of the topic. If that fails, ${unprotected}`)

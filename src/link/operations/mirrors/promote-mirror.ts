@@ -11,6 +11,7 @@ import type { Phases } from '../../state/phases.ts'
 import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
 import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look.ts'
+import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
 import type { JoinUnit } from './join-unit.ts'
 
@@ -44,6 +45,19 @@ export async function promoteMirror(
     context.runtime(id.linkId)?.task('Promotion')?.start()
     return resultOf(check)
   })
+}
+
+/** A promote cannot be cancelled, so none of a unit begins if a member is misspelt or has lost its source topic. */
+export async function assertAllPromotable(context: Context, linkId: Uuid, topics: readonly string[]): Promise<void> {
+  const records = topics.map(mirrorTopic => context.changes.current({ linkId, mirrorTopic }))
+  const names = records.filter(record => !hasStopped(record)).map(({ sourceTopic }) => sourceTopic)
+  const { runtime, source } = requireRunning(context, linkId)
+  // In these cases the check of each topic gives the better error.
+  if (names.length < 2 || runtime.health.state === 'FAILED' || runtime.configs.must('cluster.link.paused')) return
+  const link = context.desired.link(linkId)?.name ?? linkId
+  const present = new Set((await askSource(link, () => source.describeTopics(names))).map(({ name }) => name))
+  const topic = names.find(name => !present.has(name))
+  if (topic !== undefined) throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic, link })
 }
 
 /** What a promote would wait for now; changes nothing. */

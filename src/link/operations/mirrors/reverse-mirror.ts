@@ -118,7 +118,7 @@ async function assertReversible(context: Context, id: MirrorId, look: typeof out
 function peerWarnings(contents: StatusContents, { linkId, name }: LinkRecord): string[] {
   const problem = peerProblem(contents, linkId)
   if (problem === undefined) return []
-  return [`The reverse cannot start while link '${name}' reports an error at the remote cluster: ${problem}.`]
+  return [`The reverse waits while link '${name}' reports an error at the remote cluster: ${problem}.`]
 }
 
 interface OtherSide {

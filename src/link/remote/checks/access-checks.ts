@@ -97,7 +97,12 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
     if (missing.length > 0) throw new SourceError('unsupported-version', `the source lacks ${missing.join(', ')}`)
     const groups = await source.listGroups()
     if (groups.length > 0) checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
-    else checks.warn('GROUPS', 'The link found no groups on the remote cluster.', hint)
+    else
+      checks.warn(
+        'GROUPS',
+        'The link found no groups on the remote cluster.',
+        `${hint} Ignore this if there are none yet.`,
+      )
   } catch (error) {
     checks.warn('GROUPS', `Groups of the remote cluster cannot be listed: ${messageOf(error)}.`, hint)
   }

@@ -29,7 +29,7 @@ export const hintOf: Readonly<Partial<Record<SourceFailure, string>>> = {
   tcp: 'Check that the remote cluster is running, the port is correct, and no firewall blocks this node.',
   timeout: 'Check whether a firewall drops the packets or the listener expects TLS (security.protocol).',
   tls: "Check that ssl.truststore.* trusts the remote cluster's certificates, and that their host names match bootstrap.servers.",
-  login: 'Check sasl.mechanism and the credentials in sasl.jaas.config.',
+  login: 'Check sasl.mechanism and the credentials in sasl.jaas.config, including any files that it refers to.',
   secret: 'Add the key that encrypted the secret to lockstep.secret.key.file, or set the secret again.',
   'advertised-listener':
     'Set advertised.listeners on the remote cluster to addresses that this node can resolve and reach.',
@@ -151,7 +151,7 @@ function checkBrokers(checks: CheckList, { brokers, line }: SourceSurvey, subjec
   if (!first) {
     checks.passed(
       'ADVERTISED_LISTENERS',
-      `All ${brokers.length} brokers are reachable at their advertised addresses.${lineText(line)}`,
+      `All brokers (${brokers.length}) are reachable at their advertised addresses.${lineText(line)}`,
     )
     return
   }
