@@ -237,6 +237,11 @@ export const linkErrors = {
     message: (d: { task: string; link: string; known: readonly string[] }) =>
       `Link '${d.link}' does not run the task '${d.task}'; it runs: ${d.known.join(', ')}.`,
   },
+  // Never returned. A released code stays reserved.
+  VERB_NOT_SUPPORTED: {
+    ...unsupported,
+    message: (d: { verb: string }) => `'${d.verb}' is not supported yet by this version of Lockstep.`,
+  },
   VERIFICATION_IMPOSSIBLE: {
     ...invalid,
     message: (d: { topic: string; reason: string }) =>
