@@ -122,8 +122,10 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
       await this.#o.state.ensure()
       await this.#o.inbox.topic.ensure()
       await this.#follow()
-      if (this.#led) await this.#led.replay()
-      else await this.#reader?.caughtUp()
+      await this.#reader?.caughtUp()
+      // If this node was elected meanwhile, the reader saw only the high watermark of its last checkpoint.
+      await this.#follow()
+      await this.#led?.replay()
       this.#isOpen = true
     })
   }

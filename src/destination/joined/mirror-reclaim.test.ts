@@ -27,6 +27,7 @@ async function ledAgain(theirs: readonly Buffer[], leadership: ReclaimedLeadersh
   const told: string[] = []
   const reclaim = new MirrorReclaim({
     leadershipOf: () => leadership,
+    catchUp: async () => {},
     writtenByOthers: async (_id, { reason }) => void told.push(`failed: ${reason}`),
     markersCut: async (_id, { reason }) => {
       const failure = failures.shift()
@@ -88,4 +89,16 @@ test('foreign records do not block a failover, which keeps them', async () => {
   await again()
   deepEqual([partition.log.logEndOffset, told], [4, []])
   await bench.close()
+})
+
+test('batches are not foreign if the state that lacked their leader epoch was outdated', async () => {
+  for (const batch of [record(2), marker(2)]) {
+    const leadership = { kind: 'mirror' as const, ledEpochs: new Set([0]) }
+    const { bench, partition, told, again } = await ledAgain([batch], leadership)
+    const reclaiming = again()
+    leadership.ledEpochs = new Set([0, 1])
+    await reclaiming
+    deepEqual([partition.log.logEndOffset, told], [3, []])
+    await bench.close()
+  }
 })

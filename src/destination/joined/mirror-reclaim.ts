@@ -5,7 +5,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { MirrorWriter } from '../../replica/mirror-writer.ts'
 import type { Partition } from '../../replica/partition.ts'
-import { foreignTail } from './foreign-tail.ts'
+import { type ForeignTail, foreignTail } from './foreign-tail.ts'
 
 /** What the replayed state says about a partition; `mirror`: only what was appended in these leader epochs came from its source. */
 export type ReclaimedLeadership =
@@ -17,6 +17,8 @@ export interface MirrorReclaimOptions {
     topicId: Uuid,
     of: { readonly topic: string; readonly partition: number },
   ) => ReclaimedLeadership
+  /** Resolves when `leadershipOf` reflects everything that was recorded before the call. */
+  readonly catchUp: (topicId: Uuid, partition: number) => Promise<void>
   /** Durable when it resolves. */
   readonly writtenByOthers: (
     topicId: Uuid,
@@ -39,17 +41,25 @@ export class MirrorReclaim {
 
   /** Resolves when the log ends with what was mirrored. Rejects where it does not, or where that is not known yet. */
   async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncateTo'>): Promise<void> {
-    const { topicId, topic, index, log, leaderEpoch } = partition
+    const { topicId, index, leaderEpoch } = partition
     if (this.#reclaimed.get(partition) === leaderEpoch) return
-    const leadership = this.#o.leadershipOf(topicId, { topic, partition: index })
-    if (leadership.kind === 'unknown') throw new Error('the mirror state is not loaded yet')
-    if (leadership.kind === 'mirror') {
-      const tail = await foreignTail(log, leadership.ledEpochs)
-      if (tail?.firstRecord === undefined) {
-        if (tail) await this.#cut(partition, mirror, tail)
-      } else if (!leadership.isStopping) await this.#fail(partition, tail.firstRecord)
+    if (await this.#foreignTail(partition)) {
+      // This node may not have read the record of the last epoch in which the partition was mirrored.
+      await this.#o.catchUp(topicId, index)
+      const tail = await this.#foreignTail(partition)
+      if (tail?.firstRecord !== undefined) await this.#fail(partition, tail.firstRecord)
+      else if (tail) await this.#cut(partition, mirror, tail)
     }
     this.#reclaimed.set(partition, leaderEpoch)
+  }
+
+  /** A mirror that is stopping keeps foreign records. */
+  async #foreignTail({ topicId, topic, index, log }: Partition): Promise<ForeignTail | undefined> {
+    const leadership = this.#o.leadershipOf(topicId, { topic, partition: index })
+    if (leadership.kind === 'unknown') throw new Error('the mirror state is not loaded yet')
+    if (leadership.kind !== 'mirror') return undefined
+    const tail = await foreignTail(log, leadership.ledEpochs)
+    return leadership.isStopping && tail?.firstRecord !== undefined ? undefined : tail
   }
 
   beginEpoch({ topicId, index }: Partition): Promise<void> {

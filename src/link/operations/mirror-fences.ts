@@ -63,6 +63,14 @@ export class MirrorFences extends FenceKeeper {
     return this.#context.topicConfigs.parkedOf(topicId)
   }
 
+  /** Writes the mirror's record again. When this node replays that write, it has replayed all earlier ones. */
+  async catchUp(topicId: Uuid, partition: number): Promise<void> {
+    const { desired, changes } = this.#context
+    const record = [...desired.mirrorsOfTopic(topicId)].find(isFenced)
+    if (record?.failures.every(failure => failure.partition !== partition))
+      await changes.note(record, now => ({ ...now }))
+  }
+
   /** A partition has what did not come from its source: the mirror fails. */
   async writtenByOthers(
     topicId: Uuid,

@@ -143,3 +143,18 @@ test('bounded work keeps the order of results and reports the first failure afte
   equal(running, 0)
   deepEqual(await mapBounded([], 3, async () => 1), [])
 })
+
+// A restarted node read the state up to an old high watermark, was elected, and then stored what it had concluded from it.
+test('nothing that was decided before a takeover is written after it', async () => {
+  const { log, appends } = recordingLog()
+  const leadership = { term: 1 }
+  const journal = new StateJournal({ ...log, leadership } as StateLog)
+  for (const term of [1, 2]) {
+    leadership.term = term
+    const takeover = journal.appendNoOp()
+    await rejects(journal.report([record('outdated')]), /has not taken over/)
+    await takeover
+    await journal.report([record('current')])
+    deepEqual(appends.at(-1), ['current'])
+  }
+})

@@ -17,6 +17,8 @@ export class StateJournal {
   readonly #keyId: () => string | undefined
   /** The last append failed: whether it is decided is not known. */
   #uncertain = false
+  /** The last term in which a no-op succeeded. Before that, the replayed state may be outdated. */
+  #takenTerm: number | undefined
   #waiting: Waiting[] = []
   #running: Promise<void> | undefined
 
@@ -29,7 +31,9 @@ export class StateJournal {
 
   /** Decides nothing; what is decided later is on top of everything that others wrote. */
   async appendNoOp(): Promise<void> {
-    await this.append([coordinatorStateRecord(this.#keyId())])
+    const term = this.#log.leadership?.term
+    await this.#enqueue([coordinatorStateRecord(this.#keyId())])
+    this.#takenTerm = term
   }
 
   /**
@@ -47,6 +51,12 @@ export class StateJournal {
    */
   append(records: readonly StateRecord[]): Promise<void> {
     if (records.length === 0) return Promise.resolve()
+    if (this.isCoordinator && this.#log.leadership?.term !== this.#takenTerm)
+      return Promise.reject(new NotLinkCoordinator('this node has not taken over the state topic yet'))
+    return this.#enqueue(records)
+  }
+
+  #enqueue(records: readonly StateRecord[]): Promise<void> {
     if (!this.isCoordinator) return Promise.reject(new NotLinkCoordinator('this node is not the link coordinator'))
     return new Promise((resolve, reject) => {
       this.#waiting.push({ records, resolve, reject })

@@ -61,6 +61,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
     transactions: new TransactionAborts({ image, brokers: connections }),
     reclaim: new MirrorReclaim({
       leadershipOf: (...of) => fences().leadershipOf(...of),
+      catchUp: (...of) => fences().catchUp(...of),
       writtenByOthers: (...of) => fences().writtenByOthers(...of),
       markersCut: (...of) => fences().markersCut(...of),
       fork: (topicId, partition) => fork.begin(topicId, partition),
