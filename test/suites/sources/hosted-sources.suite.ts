@@ -99,7 +99,7 @@ test('a link authenticates with IAM over OAUTHBEARER', { skip }, async () => {
 test("a link with the wrong AWS key is refused with the broker's reason", { skip }, async () => {
   const { expected } = gateway
   gateway.expected = { ...expected, credentials: { ...expected.credentials, secretAccessKey: 'other' } }
-  await links.assertRefused(mskFile, /AWS_MSK_IAM: Access denied/)
+  await links.assertRefused(mskFile, /AWS_MSK_IAM authentication: Access denied/)
   gateway.expected = expected
 })
 
