@@ -2,6 +2,7 @@
 import { completeBytes } from '../protocol/batches/batch-iteration.ts'
 import { describeConfig } from './cluster-requests.ts'
 import {
+  DEBUGGING_REPLICA,
   describeProducers,
   EARLIEST,
   EARLIEST_LOCAL,
@@ -16,8 +17,6 @@ import {
 } from './partition-requests.ts'
 import { type Connections, perBroker } from './shared-requests.ts'
 
-/** With this replica id, any replica returns the end of its own log. */
-const DEBUGGING_REPLICA = -2
 /** The room of a partition in a shared fetch starts at the producer's default `batch.size`, and grows on a miss. */
 const ROOM_BYTES = 16 * 1024
 

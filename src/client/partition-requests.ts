@@ -47,6 +47,8 @@ export const EARLIEST_LOCAL = -4n
 /** The first ListOffsets version that knows EARLIEST_LOCAL (KIP-405). */
 const TIERED_VERSION = 8
 const CONSUMER = -1
+/** With this replica id, any replica returns the end of its own log. */
+export const DEBUGGING_REPLICA = -2
 
 export interface OffsetLookup extends TopicPartition {
   readonly timestamp: bigint

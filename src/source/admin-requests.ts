@@ -1,8 +1,8 @@
 /** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets and SCRAM users. */
-import { offsetFromWire } from '../core/offset.ts'
+import type { BrokerClient } from '../client/broker-client.ts'
+import { DEBUGGING_REPLICA, LATEST } from '../client/partition-requests.ts'
 import { type AclBinding, type SourceAdmin, SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
-import { ListOffsetsApi } from '../protocol/messages/02-list-offsets.ts'
 import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'
 import { CreateAclsApi } from '../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
@@ -13,13 +13,10 @@ import { sourceErrorForCode } from './source-error-of.ts'
 import { metadataOf } from './topic-requests.ts'
 
 const ANY = 1
-const LATEST = -1n
-/** For this replica id, Kafka returns the log end offset instead of the high watermark. */
-const DEBUGGING_REPLICA = -2
 /** A KRaft controller accepts at most 10,000 records per operation. */
 const ACLS_PER_REQUEST = 2000
 
-export function sourceAdmin(pool: BrokerPool, timeout: ApiTimeout): SourceAdmin {
+export function sourceAdmin(pool: BrokerPool, client: BrokerClient, timeout: ApiTimeout): SourceAdmin {
   const inPortions = (change: typeof createAcls) => async (acls: readonly AclBinding[], signal: AbortSignal) => {
     for (let from = 0; from < acls.length; from += ACLS_PER_REQUEST)
       await timeout.run(stop => change(pool, acls.slice(from, from + ACLS_PER_REQUEST), stop), signal)
@@ -28,7 +25,7 @@ export function sourceAdmin(pool: BrokerPool, timeout: ApiTimeout): SourceAdmin 
     createAcls: inPortions(createAcls),
     deleteAcls: inPortions(deleteAcls),
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
-    logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets(pool, topics, stop), signal),
+    logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
     scramUsers: signal => timeout.run(stop => scramUsers(pool, stop), signal),
   }
 }
@@ -93,7 +90,7 @@ async function aclsByBroker(
 }
 
 async function logEndOffsets(
-  pool: BrokerPool,
+  { pool, client }: { readonly pool: BrokerPool; readonly client: BrokerClient },
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<Map<string, number[]>> {
@@ -105,27 +102,13 @@ async function logEndOffsets(
     const failure = found.kind === 'unauthorized' ? 'authorization' : 'unknown-topic'
     throw new SourceError(failure, `describing source topic ${name}: ${found.kind}`)
   })
-  const requests = [...Map.groupBy(all, ({ leader }) => leader)].map(async ([leader, led]) => {
-    if (leader < 0) throw new SourceError('retriable', `a partition of source topic ${led[0]?.name} has no leader`)
-    const topics = [...Map.groupBy(led, ({ name }) => name)].map(([name, partitions]) => ({
-      name,
-      partitions: partitions.map(({ partition, leaderEpoch }) => ({
-        partitionIndex: partition,
-        currentLeaderEpoch: leaderEpoch,
-        timestamp: LATEST,
-      })),
-    }))
-    const broker = await pool.sharedTo(leader, signal)
-    const { response } = await broker.send(ListOffsetsApi, { replicaId: DEBUGGING_REPLICA, topics }, { signal })
-    for (const { name, partitions } of response.topics) {
-      const offsets = ends.get(name) ?? []
-      for (const result of partitions) {
-        check(result, `listing the offsets of ${name}-${result.partitionIndex}`)
-        offsets[result.partitionIndex] = offsetFromWire(result.offset)
-      }
-    }
+  const lookups = all.map(async ({ name: topic, partition, leader, leaderEpoch }) => {
+    if (leader < 0) throw new SourceError('retriable', `a partition of source topic ${topic} has no leader`)
+    const lookup = { topic, partition, leaderEpoch, timestamp: LATEST, replicaId: DEBUGGING_REPLICA }
+    const offsets = ends.get(topic) ?? []
+    offsets[partition] = await client.listOffset(leader, lookup, signal)
   })
-  await Promise.all(requests)
+  await Promise.all(lookups)
   return ends
 }
 

@@ -40,6 +40,17 @@ for (const [requests, call] of Object.entries(calls))
     equal(apis.sort().join(' '), requests)
   })
 
+test('a cutover reads the log end offsets of 100 topics with one request per broker', async t => {
+  const { kafka, source, until } = await startBench(t, { brokers: 2, clusterId: undefined })
+  for (const name of names) {
+    kafka.addTopic(name, [2, 1])
+    kafka.append(name, 1, endOf(name))
+  }
+  const ends = await during(until, source.admin.logEndOffsets(names, t.signal))
+  deepEqual(ends, new Map(names.map(name => [name, [0, endOf(name)]])))
+  deepEqual(kafka.requests.toSorted(), ['ListOffsets@1', 'ListOffsets@2', 'Metadata@1'])
+})
+
 test('the retries of 100 topics without a leader share their requests', async t => {
   const { kafka, source, until } = await startBench(t, { clusterId: undefined })
   for (const name of names) kafka.addTopic(name, [-1])

@@ -102,7 +102,7 @@ class KafkaSourceCluster implements SourceCluster {
     this.#bounded = new ApiTimeout({ clock, timeoutMs: settings.apiTimeoutMs })
     this.#fetcher = new KafkaSourceFetcher({ ...shared, throttle: this.#throttle })
     this.fetcher = this.#fetcher
-    this.admin = sourceAdmin(pool, this.#bounded)
+    this.admin = sourceAdmin(pool, client, this.#bounded)
   }
 
   describeCluster(signal?: AbortSignal): Promise<SourceClusterFacts> {
