@@ -100,6 +100,7 @@ export interface ProducerState {
   readonly producerEpoch: number
   /** The coordinator epoch of the producer's last marker, or -1. */
   readonly coordinatorEpoch: number
+  readonly lastTimestamp: bigint
   /** The first offset of the producer's open transaction. */
   readonly transactionStart: number | undefined
 }
@@ -110,10 +111,10 @@ export const describeProducers: SharedApi<TopicPartition, ProducerState[]> = {
     const { response } = await connection.send(DescribeProducersApi, { topics: partitionIndexesOf(items) })
     const entryOf = entriesOf('DescribeProducers', response.topics)
     return item =>
-      entryOf(item).activeProducers.map(({ producerId, producerEpoch, coordinatorEpoch, currentTxnStartOffset }) => {
-        const transactionStart = currentTxnStartOffset < 0n ? undefined : offsetFromWire(currentTxnStartOffset)
-        return { producerId, producerEpoch, coordinatorEpoch, transactionStart }
-      })
+      entryOf(item).activeProducers.map(({ currentTxnStartOffset: start, ...producer }) => ({
+        ...producer,
+        transactionStart: start < 0n ? undefined : offsetFromWire(start),
+      }))
   },
 }
 

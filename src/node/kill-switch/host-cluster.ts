@@ -1,4 +1,6 @@
 /** The kill switch's connection to the Kafka brokers of a joined cluster, as an ordinary admin client. */
+import { BrokerClient } from '../../client/broker-client.ts'
+import { BrokerError } from '../../client/broker-error.ts'
 import { sleep, systemClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { connectionSettings } from '../../link/config/connection-settings.ts'
@@ -40,6 +42,13 @@ export function checkResult(result: { errorCode: number; errorMessage?: string |
   throw errorOf(errorCode)?.retriable ? transientError(message) : new Error(message)
 }
 
+/** Turns the failure of a `HostCluster.client` call into the errors of `checkResult` and `HostCluster.send`. */
+export const checkCall = <T>(call: Promise<T>, action: string): Promise<T> =>
+  call.catch(error => {
+    if (error instanceof BrokerError) checkResult(error, action)
+    throw sourceErrorOf(error)
+  })
+
 /** `properties` are those of a Java or librdkafka client. Throws if they are invalid. */
 export function clientSettings(properties: ReadonlyMap<string, string>, clientId: string): SourceConnectionSettings {
   const { configs } = parseLinkConfigs(properties, UNENCRYPTED)
@@ -50,6 +59,7 @@ export function clientSettings(properties: ReadonlyMap<string, string>, clientId
 export class HostCluster {
   /** The read-only requests that links also send. */
   readonly reader: SourceCluster
+  readonly client = new BrokerClient({ to: brokerId => this.#pool.sharedTo(brokerId) })
   readonly #pool: BrokerPool
   readonly #retryTimeoutMs: number
 

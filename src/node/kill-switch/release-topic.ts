@@ -8,11 +8,10 @@ import type { AclEntry } from '../../metadata/acl.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { OffsetCommitApi } from '../../protocol/messages/08-offset-commit.ts'
 import { FindCoordinatorApi } from '../../protocol/messages/10-find-coordinator.ts'
-import { WriteTxnMarkersApi } from '../../protocol/messages/27-write-txn-markers.ts'
 import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
 import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
 import { AlterPartitionReassignmentsApi } from '../../protocol/messages/45-alter-partition-reassignments.ts'
-import { checkResult, type HostCluster, transientError } from './host-cluster.ts'
+import { checkCall, checkResult, type HostCluster, transientError } from './host-cluster.ts'
 import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
 import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
 
@@ -62,17 +61,9 @@ async function abortTransactions(cluster: HostCluster, name: string): Promise<vo
   if (topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0)))
     throw transientError('a partition has no leader')
   for (const producer of (await describeProducers(cluster, topics)).filter(hasOpenTransaction)) {
-    const { leader, partition, producerId, producerEpoch } = producer
-    const marker = {
-      producerId,
-      producerEpoch,
-      coordinatorEpoch: Math.max(0, producer.coordinatorEpoch),
-      transactionResult: false,
-      topics: [{ name, partitionIndexes: [partition] }],
-    }
-    const { markers } = await cluster.send(leader, WriteTxnMarkersApi, { markers: [marker] })
-    for (const result of markers.flatMap(written => written.topics).flatMap(topic => topic.partitions))
-      checkResult(result, `abort the transaction of producer ${producerId} in partition ${partition}`)
+    const { leader, partition, producerId } = producer
+    const call = cluster.client.abortTransaction(leader, { topic: name, partition, producer })
+    await checkCall(call, `abort the transaction of producer ${producerId} in partition ${partition}`)
   }
 }
 
