@@ -1,6 +1,7 @@
 /** Failover: the mirror becomes writable now, with what it has. Called by alter-mirrors and delete-link, continued by the reconciler. */
 
 import { messageOf } from '../../../core/errors.ts'
+import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { MirrorLogConflict } from '../../ports/index.ts'
@@ -26,10 +27,8 @@ import { awaitClosedSource, type TakeOver, withdrawalOutlook, withdrawReverse } 
 type Context = StopContext & Pick<OperationContext, 'operations' | 'incidents'>
 
 /** How a failover was asked for. */
-export interface FailoverOptions {
+export interface FailoverOptions extends MirrorActionOptions<'failover'> {
   readonly phases: Phases
-  /** Leave what the topic's own retention would delete; undefined = as the link says. */
-  readonly keepRetention?: boolean | undefined
   /** The other side of a reverse is not asked: its link goes. */
   readonly alone?: boolean
 }

@@ -12,7 +12,7 @@ import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kind
 import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look.ts'
 import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
-import type { VerbResult } from '../stop/mirror-positions.ts'
+import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import type { JoinUnit } from './join-unit.ts'
 
 type Context = Pick<
@@ -125,12 +125,6 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
 }
 
 function resultOf({ logs, waiting, warnings, lastWriteAgeMs }: PromoteCheck): VerbResult {
-  const partitions = logs.map((log, partition) => ({
-    partition,
-    endOffset: log.state().logEndOffset,
-    stopOffset: null,
-    lastKnownLag: null,
-    waitingFor: waiting[partition] ?? null,
-  }))
+  const partitions = waitingPartitions({ logs, waiting })
   return { partitions, openTransactions: 0, warnings, sourceLastWriteAgeMs: lastWriteAgeMs }
 }

@@ -17,7 +17,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { type MirrorRecord, newReversal } from '../../state/records/mirror-record.ts'
 import { lookAtMirror } from '../../tasks/promotion/mirror-look.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
-import type { VerbResult } from '../stop/mirror-positions.ts'
+import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { type JoinUnit, unitIdOf } from './join-unit.ts'
 
 type Context = Pick<
@@ -152,13 +152,7 @@ async function outlook(context: Context, record: MirrorRecord, source: SourceClu
   const producers = new Set(open.map(({ producerId }) => producerId)).size
   const ofOpen = `${producers} transaction(s) are open at the source. The source waits for them up to its own timeout (${seconds} s in this cluster), then aborts them.`
   return {
-    partitions: logs.map((log, partition) => ({
-      partition,
-      endOffset: log.state().logEndOffset,
-      stopOffset: null,
-      lastKnownLag: null,
-      waitingFor: waiting[partition] ?? null,
-    })),
+    partitions: waitingPartitions({ logs, waiting }),
     openTransactions: producers,
     warnings: producers === 0 ? warnings : [...warnings, ofOpen],
   }

@@ -4,6 +4,7 @@
  */
 
 import { messageOf, OperationalError } from '../../../core/errors.ts'
+import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
 import { assertTransition, type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
@@ -17,12 +18,8 @@ import { previewRepair, repairMirror } from './repair-mirror.ts'
 
 type Context = RestoreContext & Pick<OperationContext, 'operations' | 'topicConfigs' | 'chains' | 'reconcile'>
 
-export interface RestoreOptions {
+export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'> {
   readonly phases: Phases
-  /** Ends as PAUSED. */
-  readonly paused?: boolean | undefined
-  /** What is cut off is exported first. */
-  readonly exportDivergent?: boolean | undefined
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
+import type { MirrorLook } from '../../tasks/promotion/mirror-look.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 
 /** What a verb did to one topic, or would do. */
@@ -20,3 +21,13 @@ export function mirrorPositions(
   })
   return { partitions, openTransactions: 0 }
 }
+
+/** The partitions of a pending promote or reverse, with what each waits for. */
+export const waitingPartitions = ({ logs, waiting }: Pick<MirrorLook, 'logs' | 'waiting'>): VerbResult['partitions'] =>
+  logs.map((log, partition) => ({
+    partition,
+    endOffset: log.state().logEndOffset,
+    stopOffset: null,
+    lastKnownLag: null,
+    waitingFor: waiting[partition] ?? null,
+  }))
