@@ -17,7 +17,8 @@ export const errorTables: readonly { readonly title: string; readonly source: st
 const SAMPLES: Readonly<Record<string, unknown>> = {
   topics: ['{topic}'],
   known: ['{task}'],
-  legal: ['{verb}', '{verb}'],
+  verb: '{action}',
+  legal: ['{action}', '{action}'],
   need: { operation: '{operation}', resource: '{resource}', name: '{name}' },
 }
 

@@ -21,7 +21,7 @@ export function coordinatorMetrics(figures: CoordinatorFigures): MetricsSource {
   const members = gauge('group_members', 'Members of the groups that the node coordinates, by group type', ['type'])
   const commits = gauge('group_offset_commits', 'Offsets committed since the node started')
   const transactions = gauge('transactions', 'Transactional ids that the node coordinates, by state', ['state'])
-  const completing = gauge('transactions_completing', 'Transactions whose end is decided and whose markers are written')
+  const completing = gauge('transactions_completing', 'Transactions whose commit or abort markers are being written')
   const oldest = gauge('transactions_oldest_open_seconds', 'How long the oldest open transaction has been open')
   return {
     text: () => {

@@ -58,12 +58,12 @@ export function storageMetrics({ disk, replicas }: StorageHealth): MetricsSource
   const free = gauge('lockstep_disk_free_bytes', 'Space on that file system that the node can use')
   const failed = gauge(
     'lockstep_disk_failed',
-    '1 while the disk is full, fails or hangs. A joined node then leads nothing',
+    '1 while the disk is full, fails or hangs. A joined node then leads no partitions',
   )
   const errors = counter('lockstep_disk_errors_total', 'Log operations and probes that failed with a file system error')
   const impaired = gauge(
     'lockstep_replicas_impaired',
-    'Local replicas that are offline, or that refuse a follower to protect its records',
+    'Local replicas that are offline, or that reject the fetches of a follower to protect its records',
   )
   const damaged = counter(
     'lockstep_damaged_leader_total',

@@ -41,7 +41,7 @@ export async function relayRequests(
       }
     }
   } catch (error) {
-    if (error instanceof RequestRefused) logger.warn('a request of the destination was refused', { error })
+    if (error instanceof RequestRefused) logger.warn('rejected a request from the destination', { error })
     const reason = messageOf(error).replace(/[^ -~]/g, '?')
     socket.close(POLICY_VIOLATION, reason.slice(0, CLOSE_REASON_BYTES_MAX))
     stream.resume()

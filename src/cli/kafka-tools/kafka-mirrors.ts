@@ -56,7 +56,10 @@ export const kafkaMirrors: KafkaTool<Flags> = {
     failover: alteration('failover', 'Make the topics writable now, without the remaining records'),
     pause: alteration('pause', 'Pause mirroring'),
     unpause: alteration('resume', 'Resume mirroring'),
-    'reverse-and-start': alteration('reverse-and-start-mirror', 'Swap the roles of mirror and source topics'),
+    'reverse-and-start': alteration(
+      'reverse-and-start-mirror',
+      'Make the mirrors writable and turn their sources into mirrors',
+    ),
     'reverse-and-pause': alteration('reverse-and-pause-mirror', 'The same, but leave the new mirrors paused'),
     'truncate-and-restore': {
       text: 'Delete the divergent records of former source topics and make them mirrors',

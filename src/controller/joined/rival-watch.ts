@@ -13,7 +13,7 @@ export function rivalWatch(
 ): ImageSubscriber {
   let wasRegistered = false
   return {
-    name: 'rival watch',
+    name: 'duplicate node id check',
     onImage: image => {
       const registration = image.brokers.get(nodeId)
       if (registration?.incarnationId === incarnation.id) wasRegistered = true

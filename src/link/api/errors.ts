@@ -219,7 +219,7 @@ export const linkErrors = {
     ...invalid,
     restCode: 400,
     message: (d: { topic: string; state: string; verb: string; legal: readonly string[] }) =>
-      `Mirror topic '${d.topic}' is ${d.state}, so ${d.verb} is not allowed. Allowed actions: ${d.legal.join(', ') || 'nothing'}.`,
+      `Mirror topic '${d.topic}' is ${d.state}, so ${d.verb} is not allowed. Allowed actions: ${d.legal.join(', ') || 'none'}.`,
   },
   MIRROR_BUSY: {
     ...unavailable,

@@ -53,7 +53,7 @@ export async function openMembership(node: JoiningNode, startup: Startup): Promi
   const ask = () => new ControllerQuestions({ active: active(), clock, backoff, giveUpMs: COMMAND_MS, timeoutMs })
   const startMs = numberOf(settings, 'initial.broker.registration.timeout.ms')
   const questions = ask()
-  startup.onStop('questions to the controllers', () => questions.close())
+  startup.onStop('controller requests', () => questions.close())
   await reachController(questions, { clock, logger, giveUpMs: startMs, backoff: backoff() })
   const setting = {
     ...{ clientId, addresses, security, clusterId, nodeId, directoryId, timeoutMs },

@@ -54,7 +54,7 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
     each.start()
   }
   const standIns = new StandInKeeper({ ...shared, isMirroring: ({ id }) => isMirroring(id) })
-  startup.onStop('stand-ins', () => standIns.close())
+  startup.onStop('standby placement', () => standIns.close())
   standIns.start()
   const mover = new MirrorMover({ controller, ownerOf })
   const minInsync = (topic: string) => minInsyncReplicas(configLayers(controller.image, { brokerId, file, topic }))

@@ -27,6 +27,6 @@ export function rejoinProgress(
       ({ leader, replicas }) => replicas[0] === nodeId && !isLockstepNode(image, leader),
     )
     hasRejoined = !awaitsElection || clock.monotonicMs() - inSyncSinceMs >= ELECTION_WAIT_MS
-    return hasRejoined ? undefined : 'this node is taking its leaderships back'
+    return hasRejoined ? undefined : 'this node is regaining the leadership of its partitions'
   }
 }

@@ -168,7 +168,7 @@ async function serveClients({ settings, environment, startup }: Start, of: Clust
   const parts = { controller, replicas, producerIds, writeGate, coordinators, answerBudget, joined }
   const broker = makeBroker({ ...parts, settings, environment, clock, random })
   const servers = await openListeners({ settings, controller, broker, answerBudget, clock, logger }, startup)
-  startup.onStop('fetches that wait', () => replicas.stopWaiting())
+  startup.onStop('delayed fetches', () => replicas.stopWaiting())
   startup.onStop('link engine', () => engine.stop())
   const cleaner = startUpkeep({ settings, controller, replicas, engine, clock, logger }, startup)
   return { servers, cleaner, quotas: broker.quotas, clientMetrics: metrics }

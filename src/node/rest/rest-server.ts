@@ -39,7 +39,7 @@ export async function startRest(options: RestServerOptions, startup: Startup): P
   let security: ListenerSecurity = openListener
   if (endpoint.protocol === 'SSL') {
     security = await listeners.load(endpoint)
-    startup.onStop('keys of REST', () => listeners.close())
+    startup.onStop('REST listener security', () => listeners.close())
     await controller.subscribe(listeners)
   }
   const file = usersFile === undefined ? undefined : await UsersFile.open(usersFile, { clock, logger })

@@ -88,7 +88,7 @@ export async function startStandaloneNode(
   const servers = await openListeners({ settings, controller, broker, answerBudget, clock, logger }, startup)
   // Before the listeners: members that wait for their group are answered, or each would hold its connection open.
   startup.onStop('waiting group members', () => coordinators.groups.close())
-  startup.onStop('fetches that wait', () => replicas.stopWaiting())
+  startup.onStop('delayed fetches', () => replicas.stopWaiting())
   await controller.changeListeners(advertisedEndpoints(settings, servers))
   startup.onStop('link engine', () => engine.stop())
   await engine.start()

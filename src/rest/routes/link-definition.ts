@@ -14,7 +14,7 @@ export function linkDefinitionRoutes(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: "A link's properties as a links file declares them",
+        summary: "Get a link's properties in the format of a links file",
         tags: ['links'],
         params: LinkParams,
         response: { 200: LinkDefinitionData, ...commonErrors },

@@ -74,7 +74,7 @@ interface Finding {
 
 /** To be subscribed to the controller. */
 export class MirrorWatch implements ImageSubscriber {
-  readonly name = 'mirror watch'
+  readonly name = 'mirror leadership'
   readonly #o: MirrorWatchOptions
   readonly #loop: LookLoop
   /** Topics that are mirrors, ours, or not known to be neither. */

@@ -24,7 +24,7 @@ const RETRY_MS = 5000
 
 /** To be subscribed to the controller. */
 export class OwnTopicKeeper implements ImageSubscriber {
-  readonly name = 'own topics'
+  readonly name = 'internal topic placement'
   readonly #o: OwnTopicKeeperOptions
   readonly #loop: LookLoop
   #nextMs = 0

@@ -48,7 +48,7 @@ export type StopStep =
   | 'abort open transactions'
   | 'clamp group offsets'
   | 'keep retention'
-  | 'record the hand-over'
+  | 'record the handover'
   | 'release'
   | 'record STOPPED'
 
@@ -148,7 +148,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const { stopping: accepted } = context.changes.current(id)
   if (accepted?.keepsRetention) await keepRetention(context, topicId)
 
-  await phase.begin('record the hand-over')
+  await phase.begin('record the handover')
   return await recordHandOver(context, id, { plan: fence.plan(topicId), endOffsets, warnings })
 }
 

@@ -226,7 +226,7 @@ function reversal({ reversal: [of] }: Infer<typeof table>): MirrorRecord['revers
 function stopping(value: Infer<typeof table>): MirrorRecord['stopping'] {
   const { stoppingVerb: verb } = value
   if (verb === null) return undefined
-  if (verb !== 'failover' && verb !== 'promote') throw new RangeError(`unknown stopping verb ${verb}`)
+  if (verb !== 'failover' && verb !== 'promote') throw new RangeError(`unknown stop action ${verb}`)
   const [handOver] = value.handOver.map(of => ({ ...of, endOffsets: of.endOffsets.map(Number) }))
   return { verb, sinceMs: Number(value.stoppingSinceMs), keepsRetention: value.stoppingKeepsRetention, handOver }
 }
