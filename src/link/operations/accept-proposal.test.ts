@@ -62,7 +62,9 @@ function coordinator(mirror: MirrorRecord = active) {
 
 const epochs = (partition: number) =>
   sourceEpochsStateRecord({
-    ...{ topicId: active.topicId, partition, sourceClusterId: active.sourceClusterId },
+    topicId: active.topicId,
+    partition,
+    sourceClusterId: active.sourceClusterId,
     ranges: [{ epoch: 3, firstOffset: 10 }],
     ledEpochs: [7],
   })

@@ -15,7 +15,13 @@ const everything = JSON.stringify({
 const topicsOnly = JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'topic' } }] })
 
 const acl = (principal: string, resourceName: string, more: Partial<AclBinding> = {}): AclBinding => ({
-  ...{ resourceType: 2, resourceName, patternType: 3, principal, host: '*', operation: 3, permissionType: 3 },
+  resourceType: 2,
+  resourceName,
+  patternType: 3,
+  principal,
+  host: '*',
+  operation: 3,
+  permissionType: 3,
   ...more,
 })
 

@@ -10,7 +10,8 @@ async function listening() {
   const events: LinkEngineEvent[] = []
   world.engine.events.subscribe(({ event }) => events.push(event))
   await world.engine.createLink(linkRequest('west', { 'availability.check.ms': '1000' }), {
-    ...{ validateOnly: false, validateLink: true },
+    validateOnly: false,
+    validateLink: true,
   })
   world.source.addTopic('orders', 1).partitions[0]?.append(batchAt(0, 3))
   await world.engine.createMirror('west', mirrorRequest('orders'))

@@ -22,7 +22,8 @@ type More = { validateOnly?: boolean; keepRetention?: boolean }
 
 async function failOver(world: EngineWorld, more: More = {}) {
   const [row] = await world.engine.alterMirrors('west', 'failover', {
-    ...{ selection: { names: ['orders'] }, validateOnly: false },
+    selection: { names: ['orders'] },
+    validateOnly: false,
     ...more,
   })
   ok(row)
@@ -66,7 +67,9 @@ test('a failover that is continued after a restart still keeps retention', async
   const world = await mirroring()
   world.process.failNext('raise producer ids', new Error('no controller'))
   const [row] = await world.engine.alterMirrors('west', 'failover', {
-    ...{ selection: { names: ['orders'] }, validateOnly: false, keepRetention: true },
+    selection: { names: ['orders'] },
+    validateOnly: false,
+    keepRetention: true,
   })
   match(row?.errorMessage ?? '', /not finished/)
   await world.start()
@@ -110,7 +113,8 @@ test('a promote says whose transaction it waits for', async () => {
   source.openSince = 2
   const preview = async () => {
     const [row] = await world.engine.alterMirrors('west', 'promote', {
-      ...{ selection: { names: ['orders'] }, validateOnly: true },
+      selection: { names: ['orders'] },
+      validateOnly: true,
     })
     return row?.partitions[0]?.waitingFor
   }

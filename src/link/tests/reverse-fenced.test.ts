@@ -50,7 +50,8 @@ test('clients write until the copy is made, then nobody does, and the topic foll
   east.write('orders', batchAt(3, 2))
   match(west.engine.describeMirror('twin', 'orders').reason ?? '', /still writable: partition 0 is being copied/)
   deepEqual(east.engine.writeStatus(east.cluster.topicNamed('orders')?.topicId ?? '', 'orders'), {
-    ...{ kind: 'writable', isStaged: true },
+    kind: 'writable',
+    isStaged: true,
   })
   east.cluster.fence.copying = undefined
   await world.pass(8000)
@@ -238,7 +239,13 @@ test('killed anywhere while it is given back, the source becomes what it was', a
 /** A coordinator ends a transaction that has no records here. */
 const marker = (offset: number, leaderEpoch: number) =>
   buildEndMarker({
-    ...{ offset, leaderEpoch, type: 'abort', producerId: 99n, producerEpoch: 0, coordinatorEpoch: 0, timestamp: 1n },
+    offset,
+    leaderEpoch,
+    type: 'abort',
+    producerId: 99n,
+    producerEpoch: 0,
+    coordinatorEpoch: 0,
+    timestamp: 1n,
   })
 
 test('markers that a broker let in after the source was closed go to the mirror, or go', async () => {

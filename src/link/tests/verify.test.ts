@@ -20,7 +20,10 @@ async function mirroring(...topics: string[]): Promise<EngineWorld> {
 
 const asked = (names: string[], more: Partial<VerifyRequest> = {}): VerifyRequest => ({
   selection: { names },
-  ...{ partitions: undefined, fromOffset: undefined, toOffset: undefined, maxBytesPerSecond: undefined },
+  partitions: undefined,
+  fromOffset: undefined,
+  toOffset: undefined,
+  maxBytesPerSecond: undefined,
   ...more,
 })
 

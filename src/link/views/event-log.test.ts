@@ -6,7 +6,12 @@ import type { LinkEngineEvent, NumberedEvent } from '../api/event-api.ts'
 import { EventLog, keptMax } from './event-log.ts'
 
 const event = (timeMs: number): LinkEngineEvent => ({
-  ...{ type: 'link', timeMs, linkName: 'west', state: 'ACTIVE', error: 'NO_ERROR', errorMessage: null },
+  type: 'link',
+  timeMs,
+  linkName: 'west',
+  state: 'ACTIVE',
+  error: 'NO_ERROR',
+  errorMessage: null,
 })
 
 const times = (events: readonly NumberedEvent[]) => events.map(found => found.event.timeMs)

@@ -33,7 +33,8 @@ function logOf(plan: readonly { hole: number; keys: readonly number[]; kind: num
     offset += hole
     const producerId = kind >= 2 ? kind : -1
     const records = keys.map((key, index) => ({
-      ...{ offset: offset + index, key: `k${Math.abs(key)}` },
+      offset: offset + index,
+      key: `k${Math.abs(key)}`,
       value: key < 0 ? null : `v${offset + index}`,
     }))
     batches.push({ baseOffset: offset, lastOffset: offset + keys.length - 1, records, producerId })
@@ -50,14 +51,22 @@ const bytesOf = ({ baseOffset, lastOffset, records, producerId, marker }: ModelB
   const writer = { producerId: BigInt(producerId), producerEpoch: 0 }
   if (marker)
     return buildEndMarker({
-      ...{ type: marker, ...writer, coordinatorEpoch: 0, offset: baseOffset, timestamp: 5n, leaderEpoch: 0 },
+      type: marker,
+      ...writer,
+      coordinatorEpoch: 0,
+      offset: baseOffset,
+      timestamp: 5n,
+      leaderEpoch: 0,
     })
   return buildBatch({
-    ...{ baseOffset, lastOffsetDelta: lastOffset - baseOffset },
+    baseOffset,
+    lastOffsetDelta: lastOffset - baseOffset,
     ...(producerId < 0 ? {} : { ...writer, baseSequence: 0, transactional: true }),
     ...(records.length === 0 ? { emptyBatchTimestamp: 1n } : {}),
     records: records.map(({ offset, key, value }) => ({
-      ...{ offsetDelta: offset - baseOffset, timestamp: 1000n + BigInt(offset), key: Buffer.from(key) },
+      offsetDelta: offset - baseOffset,
+      timestamp: 1000n + BigInt(offset),
+      key: Buffer.from(key),
       value: value === null ? null : Buffer.from(value),
     })),
   })
@@ -257,7 +266,9 @@ test('a key that a tombstone deleted at one end and that lives on at the other i
   ])
   const withoutTombstone = log.filter(({ records }) => records[0]?.value !== null)
   const { difference } = await compare(endOf(log), endOf(withoutTombstone), {
-    ...{ to: 4, cleanedOffset: 4, sourceIsCleaned: true },
+    to: 4,
+    cleanedOffset: 4,
+    sourceIsCleaned: true,
   })
   deepEqual(difference, {
     offset: 2,

@@ -4,7 +4,12 @@ import { test } from 'node:test'
 import { withoutFenceAcls } from './fence-acls.ts'
 
 const acl = (change: object = {}) => ({
-  ...{ resourceType: 2, resourceName: 'mirror', patternType: 3, principal: 'User:*', host: '*', operation: 4 },
+  resourceType: 2,
+  resourceName: 'mirror',
+  patternType: 3,
+  principal: 'User:*',
+  host: '*',
+  operation: 4,
   permissionType: 2,
   ...change,
 })

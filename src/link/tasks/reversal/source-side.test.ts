@@ -22,7 +22,11 @@ const { linkId } = sampleLink()
 /** Our topic as the source of a reverse that is under way. */
 const source = (change: Partial<MirrorRecord> = {}): MirrorRecord =>
   sampleMirror({
-    ...{ topicId, sourceTopicId: mirrorId, state: 'PENDING_MIRROR', stopping: undefined, restore: undefined },
+    topicId,
+    sourceTopicId: mirrorId,
+    state: 'PENDING_MIRROR',
+    stopping: undefined,
+    restore: undefined,
     reversal: { ...newReversal({ paused: false, sinceMs: 1, request, together: [] }), sealedOffsets: [7] },
     startOffsets: [0],
     ...change,
@@ -30,16 +34,34 @@ const source = (change: Partial<MirrorRecord> = {}): MirrorRecord =>
 
 /** The mirror of it at the other cluster, which has asked for the reverse. */
 const mirror = (change: Partial<MirrorStatus> = {}): MirrorStatus => ({
-  ...{ linkId, mirrorTopic: 'orders', topicId: mirrorId, linkName: 'twin', partitions: 1, configs: [] },
-  ...{ state: 'PENDING_SYNCHRONIZE', stateEpoch: request, stateTimeMs: 1, chainEnd: 'origin' },
+  linkId,
+  mirrorTopic: 'orders',
+  topicId: mirrorId,
+  linkName: 'twin',
+  partitions: 1,
+  configs: [],
+  state: 'PENDING_SYNCHRONIZE',
+  stateEpoch: request,
+  stateTimeMs: 1,
+  chainEnd: 'origin',
   chain: [{ clusterId: 'ours', topic: 'orders', topicId }],
   ...change,
 })
 
 const asked = (change: Partial<ReversalStatus> = {}): ReversalStatus => ({
-  ...{ linkId, mirrorTopic: 'orders', topicId: mirrorId, stateEpoch: request, request, paused: false, reason: '' },
-  ...{ sealedOffsets: [], withdrawn: false, abortedTransactions: 0, windowMs: undefined },
-  ...{ admitsWriters: false, isHurried: false },
+  linkId,
+  mirrorTopic: 'orders',
+  topicId: mirrorId,
+  stateEpoch: request,
+  request,
+  paused: false,
+  reason: '',
+  sealedOffsets: [],
+  withdrawn: false,
+  abortedTransactions: 0,
+  windowMs: undefined,
+  admitsWriters: false,
+  isHurried: false,
   ...change,
 })
 
