@@ -139,7 +139,10 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
     }),
     task('ChainCheck', { periodMs: () => chainCheckPeriodMs, work: chainRound(parts, link) }),
     task('Watchdog', { periodMs: () => watchdogPeriodMs, work: watchdogRound(link) }),
-    task('SourceActivity', { periodMs: () => activityPeriodMs, work: activityRound(parts, link) }),
+    task('SourceActivity', {
+      periodMs: () => activityPeriodMs(link.followed.length),
+      work: activityRound(parts, link),
+    }),
     task('StrandedRecords', { periodMs: () => link.stranded.periodMs, work: strandedRound(link) }),
     task('Promotion', {
       periodMs: () => promotionPeriodMs[isPromoting() ? 'pending' : 'idle'],

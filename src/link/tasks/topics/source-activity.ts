@@ -2,12 +2,15 @@
  * Finds out whether producers still write to a source topic, so that a promote can warn. The evidence is the growth of
  * the source's high watermarks. Record timestamps are only the fallback, because producers can set them freely.
  */
+
 import type { Clock } from '../../../core/clock.ts'
+import { scanPeriodMs } from '../../../core/scan-period.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
-export const activityPeriodMs = 2000
+/** A longer period only loosens the bound on the age of the last write. */
+export const activityPeriodMs = (mirrors: number): number => scanPeriodMs(2000, mirrors)
 
 /** A write is recent for this long. */
 const RECENT_MS = 60_000
