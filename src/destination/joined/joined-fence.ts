@@ -3,7 +3,7 @@
  * clients out, dead or alive. To be subscribed to the controller; the joined destination owns it.
  */
 import type { Uuid } from '../../core/uuid.ts'
-import type { ReleaseOutlook, ReleaseRequest, WriteFence } from '../../link/ports/index.ts'
+import type { BrokerFence, ReleaseOutlook, ReleaseRequest } from '../../link/ports/index.ts'
 import type { AclEntry } from '../../metadata/acl.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
 import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
@@ -44,7 +44,7 @@ export interface JoinedFenceOptions extends TopicReleaseOptions {
 
 type Listener = (topicIds: readonly Uuid[]) => void
 
-export class JoinedFence implements WriteFence, ImageSubscriber {
+export class JoinedFence implements BrokerFence, ImageSubscriber {
   readonly name = 'write fence'
   readonly hasOtherLeaders = true
   readonly parkedConfigs: ReadonlySet<string> = new Set(fenceConfigs.keys())

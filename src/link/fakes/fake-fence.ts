@@ -1,6 +1,6 @@
 /** The write fence of a cluster in memory: by default like a standalone node's, with `park` like that of a node among other brokers. */
 import type { Uuid } from '../../core/uuid.ts'
-import type { ReleaseOutlook, WriteFence } from '../ports/index.ts'
+import type { BrokerFence, ReleaseOutlook, WriteFence } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import type { FakePartition } from './fake-mirror-log.ts'
 
@@ -53,7 +53,7 @@ export class FakeFence {
 
   of(process: CrashingProcess): WriteFence {
     const fence = this
-    return {
+    const port: Omit<BrokerFence, 'hasOtherLeaders'> & { hasOtherLeaders: boolean } = {
       get parkedConfigs() {
         return new Set(fence.#parked.keys())
       },
@@ -104,6 +104,7 @@ export class FakeFence {
           return this.warnings
         }),
     }
+    return port
   }
 
   #close(topicId: Uuid): void {

@@ -26,52 +26,57 @@ export interface ReleaseRequest {
   readonly configs: ReadonlyMap<string, string>
 }
 
-/** Beside the write gate, which only holds back who comes through this node. Where nobody else can write, all of it is nothing. */
-export interface WriteFence {
-  /** May others lead a mirror's partitions, where this node does not? Then epochs of those that mirrored are recorded. */
-  readonly hasOtherLeaders: boolean
-  /**
-   * Topic configs that the fence has values of its own for while a topic is a mirror. What the link wants them to be is kept in
-   * the mirror's record.
-   */
+interface Fence {
+  /** Topic configs that the fence overrides while a topic is a mirror. The mirror's record keeps the intended values. */
   readonly parkedConfigs: ReadonlySet<string>
-  /** Makes the topic as it should be while it is a mirror; resolves to what somebody else had changed. Level-triggered. */
+  /**
+   * Prepares an ordinary topic, whose mirror record is durable, for mirroring. This node becomes the leader in new leader
+   * epochs, so that consumers detect a later truncation. Any process may repeat the call, which rejects with its blocker.
+   */
+  enclose(topicId: Uuid): Promise<void>
+  /**
+   * Makes the topic ordinary and writable in new leader epochs, without loss below `endOffsets`. Any process may repeat
+   * the call. Resolves to warnings for the operator, and rejects with its blocker.
+   */
+  release(request: ReleaseRequest): Promise<readonly string[]>
+}
+
+/** The fence of a standalone node. Every client passes its write gate, so only leader epochs have to change. */
+export interface NodeFence extends Fence {
+  readonly hasOtherLeaders: false
+}
+
+/** The fence in joined mode, where Kafka brokers would accept writes to any partition that they come to lead. */
+export interface BrokerFence extends Fence {
+  readonly hasOtherLeaders: true
+  /** Reverts external changes to the fence, and resolves to their names. Level-triggered. */
   restore(topicId: Uuid): Promise<readonly string[]>
   /**
    * The entries with which fences preserve allow.everyone.if.no.acl.found, on topics that have other ACLs by now.
    * They keep such a topic open to everybody. Absent if the fence uses no ACLs.
    */
   obsoleteAllows?(): readonly AclBinding[]
-  /** A mirror of that name is gone with its topic: what is left of its fence goes, unless there is a topic of the name again. */
+  /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. */
   forget(topic: string): Promise<void>
   /**
-   * What `enclose` takes time for, while clients may go on writing an ordinary topic whose record is durable. Waits for nothing:
-   * resolves to what is to be waited for, undefined = nothing any more. May be repeated; `unstage` undoes it.
+   * Starts the slow part of `enclose` while clients still write. Resolves at once to the blocker, or to undefined if
+   * there is none. The call may be repeated, and `unstage` undoes it.
    */
   stage(topicId: Uuid): Promise<string | undefined>
-  /** As `release`, of a topic that was staged, and never shut. */
   unstage(request: Pick<ReleaseRequest, 'topicId' | 'plan'>): Promise<void>
-  /**
-   * From when it resolves on no client writes the topic, whoever leads it; its record is durable. May be repeated; rejects with what it
-   * waits for. `release` undoes it.
-   */
+  /** Blocks client writes at every broker. The call may be repeated, rejects with its blocker, and `release` undoes it. */
   shut(topicId: Uuid): Promise<void>
-  /**
-   * Makes an ordinary topic, whose record as a mirror is durable, one that can be mirrored into: in new leader epochs, by which
-   * consumers notice what is cut off later, and led by this node. May be repeated until it succeeds, by any process; rejects with
-   * what it waits for. `release` undoes it.
-   */
-  enclose(topicId: Uuid): Promise<void>
-  /** Called with the topics whose fence may have changed. Returns the function that stops the calls. */
+  /** Reports the topics whose fence may have changed. Returns the function that unsubscribes. */
   onDisturbed(listener: (topicIds: readonly Uuid[]) => void): () => void
-  /** Somebody else made the partition an ordinary one: no replica is where mirrors are led any more. */
+  /** True if the partition was reassigned so that no Lockstep node has a replica. */
   isTakenAway(topicId: Uuid, partition: number): boolean
   outlook(topicId: Uuid, verb: ReleaseVerb): Promise<ReleaseOutlook>
-  /** What a release needs to know when another process goes on with it: kept by the caller, read by nobody else. */
+  /** What another process needs to continue a release. The caller stores it without reading it. */
   plan(topicId: Uuid): string
-  /**
-   * The topic becomes an ordinary one in new leader epochs, and then writable, without loss below `endOffsets`. May be repeated
-   * until it succeeds, by any process. Resolves to what an operator should know; rejects with what it waits for.
-   */
-  release(request: ReleaseRequest): Promise<readonly string[]>
 }
+
+export type WriteFence = NodeFence | BrokerFence
+
+/** Undefined on a standalone node. */
+export const brokerFence = ({ fence }: { readonly fence: WriteFence }): BrokerFence | undefined =>
+  fence.hasOtherLeaders ? fence : undefined

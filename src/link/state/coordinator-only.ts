@@ -2,7 +2,7 @@
  * The destination as the engine uses it: what changes the cluster is begun by the link coordinator alone, and looked at
  * right before.
  */
-import { type Destination, NotLinkCoordinator, type WriteFence } from '../ports/index.ts'
+import { type BrokerFence, type Destination, NotLinkCoordinator } from '../ports/index.ts'
 
 /** Methods by which a coordinator that was deposed could get in the way of its successor. */
 const changing = [
@@ -23,7 +23,7 @@ const changingOfFence = [
   'shut',
   'enclose',
   'release',
-] as const satisfies readonly (keyof WriteFence)[]
+] as const satisfies readonly (keyof BrokerFence)[]
 
 /** These calls reject with NotLinkCoordinator where `coordinates` says no. */
 export function coordinatorOnly(destination: Destination, coordinates: () => boolean): Destination {
@@ -33,11 +33,11 @@ export function coordinatorOnly(destination: Destination, coordinates: () => boo
 
 function guarded<T extends object>(
   of: T,
-  by: { names: readonly (keyof T)[]; coordinates: () => boolean; others?: Partial<T> },
+  by: { names: readonly string[]; coordinates: () => boolean; others?: Partial<T> },
 ): T {
   const replaced = new Map<PropertyKey, unknown>(Object.entries(by.others ?? {}))
   for (const name of by.names) {
-    const call = of[name] as ((...given: unknown[]) => Promise<unknown>) | undefined
+    const call = Reflect.get(of, name) as ((...given: unknown[]) => Promise<unknown>) | undefined
     if (!call) continue
     replaced.set(name, async (...given: unknown[]) => {
       if (!by.coordinates()) throw new NotLinkCoordinator('this node is not the link coordinator')

@@ -1,9 +1,11 @@
 /** The readiness report: what would prevent a cutover, or affect clients after it. It changes nothing. */
+
 import { messageOf } from '../../../core/errors.ts'
 import type { CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { listed } from '../../api/errors.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
+import { brokerFence } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { checkAcls, checkUsers, checkWriteBlock } from './access-checks.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
@@ -80,7 +82,7 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
   const problems = new Map(preview.map(row => [row.mirrorTopicName, row.errorMessage]))
   await Promise.all(
     link.mirrors.map(async ({ mirrorTopic, topicId }) => {
-      const [blocker] = (await link.destination.fence.outlook(topicId, 'promote')).obstacles.values()
+      const [blocker] = (await brokerFence(link.destination)?.outlook(topicId, 'promote'))?.obstacles.values() ?? []
       if (blocker) problems.set(mirrorTopic, `A promote would wait: ${blocker}.`)
     }),
   )

@@ -4,7 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
-import { MirrorLogConflict } from '../../ports/index.ts'
+import { brokerFence, MirrorLogConflict } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phase, Phases } from '../../state/phases.ts'
@@ -116,7 +116,6 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     return { partitions: [], openTransactions: 0, warnings }
   }
   const takeOver = await awaitClosedSource(context, id, 0)
-  const { fence } = context.destination
   const logs = await openEndingLogs(context, record)
   const endOffsets: number[] = []
   const points = logs.map(opened => {
@@ -126,14 +125,13 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     return point
   })
   const keeps = keepsRetention(context, id, options)
-  const outlook = await fence.outlook(record.topicId, 'failover')
-  const { obstacles } = outlook
-  const warnings = [...notesOf(context, id, takeOver), ...outlook.warnings]
+  const outlook = await brokerFence(context.destination)?.outlook(record.topicId, 'failover')
+  const warnings = [...notesOf(context, id, takeOver), ...(outlook?.warnings ?? [])]
   const unprotected = unprotectedProducers(context.destination, logs)
   if (unprotected !== undefined)
     warnings.push(`this node must first take over the leadership of the topic. If that fails, ${unprotected}`)
   const { partitions: rows, ...result } = resultOf(points, endOffsets)
-  const waiting = rows.map(row => ({ ...row, waitingFor: obstacles.get(row.partition) ?? null }))
+  const waiting = rows.map(row => ({ ...row, waitingFor: outlook?.obstacles.get(row.partition) ?? null }))
   const retention = keeps ? { retentionBytesAtRisk: 0 } : await retentionAtRisk(context, record)
   return { ...result, partitions: waiting, warnings, ...retention }
 }

@@ -1,5 +1,5 @@
 /** A mirror ends with its topic, and is listed further only if it was STOPPED; called by the reconciler. */
-import type { StateRecord } from '../../ports/index.ts'
+import { brokerFence, type StateRecord } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 
@@ -13,7 +13,7 @@ export async function forgetDeletedTopics(context: Context): Promise<void> {
     // A mirror of the same name may have been created meanwhile.
     if (desired.mirror(linkId, mirrorTopic)?.topicId !== topicId) continue
     // First what is not in the record: a topic of the same name would be born fenced.
-    await destination.fence.forget(mirrorTopic)
+    await brokerFence(destination)?.forget(mirrorTopic)
     await changes.transition({ linkId, mirrorTopic, topicId }, { event: 'delete', reason: 'its topic was deleted' })
     logger.info('removed a mirror whose topic was deleted', { topic: mirrorTopic })
   }

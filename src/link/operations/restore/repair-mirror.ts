@@ -10,6 +10,7 @@ import { findCutPoint } from '../../mirror/partition/cut-point.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
+import { brokerFence } from '../../ports/index.ts'
 import { askSource, assertTransition, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { CutRecord, RestoreRecord } from '../../state/records/mirror-record.ts'
@@ -27,7 +28,7 @@ const parallel = 8
 export async function repairMirror(context: Context, id: MirrorId, paused: boolean): Promise<DecidedRestore> {
   const { topicId, stateEpoch } = context.changes.current(id)
   const { cuts, warnings } = await planRepair(context, id)
-  const plan = context.destination.fence.plan(topicId)
+  const plan = brokerFence(context.destination)?.plan(topicId) ?? ''
   const sinceMs = context.clock.nowMs()
   const restore: RestoreRecord = { paused, exportsTail: true, sinceMs, cuts, plan, givenUp: undefined }
   const reason = `exporting and truncating ${sum(cuts)} record(s)`

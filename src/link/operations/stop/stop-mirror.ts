@@ -9,6 +9,7 @@ import { retentionLimits } from '../../../core/retention-limits.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { beginLog } from '../../mirror/partition/partition-pipeline.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
+import { brokerFence } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { Phase } from '../../state/phases.ts'
@@ -101,7 +102,6 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
 /** Everything that is done with the log while it is still a mirror's. Resolves when it is durable that no more will be. */
 async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: StopPhase): Promise<HandOverRecord> {
   const { topicId } = id
-  const { fence } = context.destination
   await phase.begin('stop fetching')
   await context.runtime(id.linkId)?.stopFetching(id.mirrorTopic)
   await phase.barrier()
@@ -149,7 +149,8 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   if (accepted?.keepsRetention) await keepRetention(context, topicId)
 
   await phase.begin('record the handover')
-  return await recordHandOver(context, id, { plan: fence.plan(topicId), endOffsets, warnings })
+  const plan = brokerFence(context.destination)?.plan(topicId) ?? ''
+  return await recordHandOver(context, id, { plan, endOffsets, warnings })
 }
 
 /** Waits for writes that the link's syncs, or an earlier link coordinator, began before the stop was recorded. */
@@ -219,7 +220,9 @@ export function openEndingLogs(
   record: MirrorRecord,
 ): Promise<OpenedLog[]> {
   const { topicId, startOffsets } = record
-  const partitions = [...startOffsets.keys()].filter(partition => !destination.fence.isTakenAway(topicId, partition))
+  const partitions = [...startOffsets.keys()].filter(
+    partition => !brokerFence(destination)?.isTakenAway(topicId, partition),
+  )
   const disturbed = new Set(disturbedPartitions(record))
   return mapAll(partitions, async partition => {
     const opened = { partition, log: await destination.openLog(topicId, partition) }

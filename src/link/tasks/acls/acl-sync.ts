@@ -4,7 +4,7 @@ import { isCidr } from '../../../core/cidr.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import { aclText } from '../../ports/acl-names.ts'
-import type { AclBinding, SourceCluster } from '../../ports/index.ts'
+import { type AclBinding, brokerFence, type SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
@@ -153,7 +153,7 @@ function gone({ desired, destination, linkId, filters }: AclSyncParts, keep: rea
   const kept = new Set(keep.map(aclText))
   const anyHost = filters.map(filter => ({ ...filter, host: undefined }))
   const owned = desired.ownedAcls(linkId).filter(acl => isAclSelected(isPlaceholder(acl) ? anyHost : filters, acl))
-  const ofFences = (destination.fence.obsoleteAllows?.() ?? []).filter(
+  const ofFences = (brokerFence(destination)?.obsoleteAllows?.() ?? []).filter(
     allow => !desired.isAclOwnedByAnother(linkId, allow) && owned.some(acl => sharesResource(acl, allow)),
   )
   return [...owned, ...ofFences].filter(acl => !kept.has(aclText(acl)))

@@ -3,7 +3,13 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { minIsrProblem } from '../../mirror/partition/min-isr.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
-import type { Destination, NodeLog, SourceCluster, SourceTransaction } from '../../ports/index.ts'
+import {
+  brokerFence,
+  type Destination,
+  type NodeLog,
+  type SourceCluster,
+  type SourceTransaction,
+} from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 export interface MirrorLook {
@@ -42,12 +48,12 @@ export async function lookAtMirror(
     }
   const open = partitions.filter(partition => (lastStable.get(partition) ?? -1) < (highWatermarks.get(partition) ?? -1))
   const transactions = await whoseTransactions(source, sourceTopic, { partitions: open, signal })
-  const { obstacles, warnings } = await destination.fence.outlook(topicId, 'promote')
+  const { obstacles, warnings = [] } = (await brokerFence(destination)?.outlook(topicId, 'promote')) ?? {}
   const waiting = logs.map((log, partition) => {
     const highWatermark = highWatermarks.get(partition) ?? -1
     const transaction = transactions.get(partition)
     const there = { highWatermark, lastStable: lastStable.get(partition) ?? -1, transaction }
-    return waitingFor(log, there) ?? obstacles.get(partition)
+    return waitingFor(log, there) ?? obstacles?.get(partition)
   })
   return { record, logs, highWatermarks, waiting, warnings }
 }

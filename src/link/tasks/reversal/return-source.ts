@@ -2,7 +2,9 @@
  * The source of a reverse of which nothing comes: where others lead it, its brokers get it back as it was, and only then clients write it.
  * Called by the source's walk and by failover, behind the durable decision; the reconciler finishes it.
  */
+
 import { messageOf } from '../../../core/errors.ts'
+import { brokerFence } from '../../ports/index.ts'
 import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
@@ -46,10 +48,9 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
   if (!record || record.topicId !== (id.topicId ?? record.topicId) || !isReturning(record) || !record.reversal) return
   const { topicId, trueConfigs: configs, reversal } = record
   const { plan, writers, givenUp: reason = '' } = reversal
-  const { fence } = destination
   try {
-    if (writers === 'admitted') await fence.unstage({ topicId, plan })
-    else await fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs })
+    if (writers === 'admitted') await brokerFence(destination)?.unstage({ topicId, plan })
+    else await destination.fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs })
   } catch (error) {
     await tell(parts, topicOf(record), `rolling back: ${messageOf(error)}`)
     throw error
