@@ -21,6 +21,8 @@ import type { SourceRequest, SourceResponse } from './wan/source-process.ts'
 import { dropConnections, IN_NEW_NAMESPACE, SOURCE_HOST, startTcpLine } from './wan/tcp-line.ts'
 
 const CASES = ['0.256,60,1,16,1.2', '4,60,8,16,12', '4,60,1,20000,40', '1000,100,1,16,900', '1000,100,16,16,900']
+/** The tests' brokers run without the optimizing compiler, which would slow MirrorMaker down. */
+const TARGET_JVM = ['-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
 
 const { values, positionals } = parseArgs({
   options: {
@@ -32,7 +34,7 @@ const { values, positionals } = parseArgs({
     'send-buffer': { type: 'string', default: '102400' },
     /** On a `tcp` line, silently drops all connections halfway through the backlog. */
     drop: { type: 'boolean' },
-    /** Also runs a tuned MirrorMaker 2, once for each case. */
+    /** Runs a tuned MirrorMaker 2 after each run of Lockstep. */
     'mirror-maker': { type: 'boolean' },
   },
   allowPositionals: true,
@@ -62,14 +64,18 @@ await withOpened(async opened => {
       const backlog = source.backlogs[index] as Backlog
       if (isTcp) await opened.add(startTcpLine(source.pid, line))
       if (values.line === 'relay') await opened.add(startSlowLine(relayPort, port, line))
-      const report = (name: string, { megabytesPerSecond, cpuSecondsPerGigabyte, stallMsMax }: CopyRate) => {
+      const report = (name: string, { megabytesPerSecond, cpuSecondsByProcess, bytes, stallMsMax }: CopyRate) => {
         const share =
           values.line === 'none' ? '' : ` (${Math.round((1e8 * megabytesPerSecond) / line.bytesPerSecond)}%)`
-        const cost = `${cpuSecondsPerGigabyte.toFixed(2)} CPU s/GB, longest stall ${(stallMsMax / 1000).toFixed(1)} s`
+        const [own, broker] = cpuSecondsByProcess.map(seconds => ((seconds * 1e9) / bytes).toFixed(2))
+        const cost = `${own} CPU s/GB${broker ? ` and ${broker} at the target broker` : ''}, longest stall ${(stallMsMax / 1000).toFixed(1)} s`
         console.log(`${text} ${name}: ${megabytesPerSecond.toFixed(2)} MB/s${share}, ${cost}`)
       }
-      for (let run = 0; run < Number(values.runs); run++) report('Lockstep', await copyWithLockstep(source, backlog))
-      if (values['mirror-maker']) report('MirrorMaker 2', await copyWithMirrorMaker(source, backlog, size.compression))
+      for (let run = 0; run < Number(values.runs); run++) {
+        report('Lockstep', await copyWithLockstep(source, backlog))
+        if (values['mirror-maker'])
+          report('MirrorMaker 2', await copyWithMirrorMaker(source, backlog, size.compression))
+      }
     })
 })
 
@@ -117,7 +123,8 @@ function copyWithLockstep(source: Source, backlog: Backlog): Promise<CopyRate> {
 
 function copyWithMirrorMaker(source: Source, backlog: Backlog, compression: Compression): Promise<CopyRate> {
   return withOpened(async opened => {
-    const { bootstrap } = await opened.add(KafkaCluster.start({ version: MIRROR_MAKER_VERSION }))
+    const target = await opened.add(KafkaCluster.start({ version: MIRROR_MAKER_VERSION, jvmArguments: TARGET_JVM }))
+    const { bootstrap } = target
     const properties = {
       ...Object.fromEntries(Object.entries(source.configs ?? {}).map(([key, value]) => [`source.${key}`, value])),
       'target.producer.compression.type': compression,
@@ -125,7 +132,7 @@ function copyWithMirrorMaker(source: Source, backlog: Backlog, compression: Comp
     const copier = await opened.add(
       MirrorMaker.start({ source: source.bootstrap, target: bootstrap, topics: [backlog.topic], properties }),
     )
-    return await watch(await opened.add(ClusterClient.connect(bootstrap)), backlog, copier)
+    return await watch(await opened.add(ClusterClient.connect(bootstrap)), backlog, copier, target.node(1).pid)
   })
 }
 
@@ -133,6 +140,7 @@ function watch(
   client: ClusterClient,
   backlog: Backlog,
   copier: { readonly pid: number | undefined; readonly output: string },
+  targetPid?: number,
 ): Promise<CopyRate> {
   let willDrop = isTcp && values.drop
   const ends = async () => {
@@ -143,5 +151,6 @@ function watch(
     }
     return offsets
   }
-  return copyRate({ backlog, ends, pids: [copier.pid ?? 0], failure: () => copier.output, pollMs: 50 })
+  const pids = [copier.pid, targetPid].filter(pid => pid !== undefined)
+  return copyRate({ backlog, ends, pids, failure: () => copier.output, pollMs: 50 })
 }
