@@ -1,4 +1,5 @@
 /** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets and SCRAM users. */
+
 import type { BrokerClient } from '../client/broker-client.ts'
 import { DEBUGGING_REPLICA, LATEST } from '../client/partition-requests.ts'
 import { type AclBinding, type SourceAdmin, SourceError } from '../link/ports/index.ts'
@@ -7,12 +8,14 @@ import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'
 import { CreateAclsApi } from '../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
 import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describe-user-scram-credentials.ts'
+import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import type { ApiTimeout } from './api-timeout.ts'
 import type { BrokerPool } from './broker-pool.ts'
 import { sourceErrorForCode } from './source-error-of.ts'
 import { metadataOf } from './topic-requests.ts'
 
 const ANY = 1
+const ALTER = 7
 /** A KRaft controller accepts at most 10,000 records per operation. */
 const ACLS_PER_REQUEST = 2000
 
@@ -22,12 +25,25 @@ export function sourceAdmin(pool: BrokerPool, client: BrokerClient, timeout: Api
       await timeout.run(stop => change(pool, acls.slice(from, from + ACLS_PER_REQUEST), stop), signal)
   }
   return {
+    mayAlterAcls: signal => timeout.run(stop => mayAlterAcls(pool, stop), signal),
     createAcls: inPortions(createAcls),
     deleteAcls: inPortions(deleteAcls),
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
     scramUsers: signal => timeout.run(stop => scramUsers(pool, stop), signal),
   }
+}
+
+function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | undefined> {
+  return pool.sendToAny(async broker => {
+    if (broker.versionFor(DescribeClusterApi.key) === undefined) return undefined
+    const request = { includeClusterAuthorizedOperations: true, includeFencedBrokers: false }
+    const { response } = await broker.send(DescribeClusterApi, request, { signal })
+    check(response, 'describing the cluster')
+    const operations = response.clusterAuthorizedOperations
+    // Kafka omits the operations as a negative number, and returns none to a principal without Describe.
+    return operations > 0 ? (operations & (1 << ALTER)) !== 0 : undefined
+  }, signal)
 }
 
 async function createAcls(pool: BrokerPool, acls: readonly AclBinding[], signal: AbortSignal): Promise<void> {

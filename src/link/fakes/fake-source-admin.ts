@@ -14,6 +14,7 @@ export class FakeSourceAdmin implements SourceAdmin {
   /** The offsets that each leader has above its high watermark. */
   unreplicated = 0
   users: string[] = []
+  hasAlter = true
   /** Wraps each change of ACLs, so that a test can refuse it or crash at it. */
   effect = async (change: () => void): Promise<void> => change()
   readonly #source: Source
@@ -24,6 +25,10 @@ export class FakeSourceAdmin implements SourceAdmin {
 
   get acls(): readonly AclBinding[] {
     return this.#source.acls.kind === 'acls' ? this.#source.acls.acls : []
+  }
+
+  async mayAlterAcls(): Promise<boolean> {
+    return this.hasAlter
   }
 
   createAcls(acls: readonly AclBinding[]): Promise<void> {

@@ -129,6 +129,8 @@ export interface SourceCluster extends SourceGroups {
 
 /** The administrative requests that only a cutover sends to a source. Every method rejects with SourceError. */
 export interface SourceAdmin {
+  /** Whether the link's principal has Alter on the cluster. Undefined if the source does not report it. */
+  mayAlterAcls(signal: AbortSignal): Promise<boolean | undefined>
   /** Idempotent. A refusal that a retry cannot change has the failure `authorization`. */
   createAcls(acls: readonly AclBinding[], signal: AbortSignal): Promise<void>
   deleteAcls(acls: readonly AclBinding[], signal: AbortSignal): Promise<void>

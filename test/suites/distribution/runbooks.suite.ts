@@ -2,7 +2,7 @@
  * The migration and disaster recovery runbooks, run as written from the installed package. The source is a node with
  * TLS, SCRAM and ACLs. The rehearsals do the same under load, from real Kafka.
  */
-import { equal, ok, strictEqual } from 'node:assert/strict'
+import { equal, match, ok, strictEqual } from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -162,7 +162,7 @@ async function mirrorsAre(at: LockstepNode, status: string): Promise<void> {
 }
 
 test('docs/migration.md migrates with a manual promote', { skip }, async () => {
-  const [rights, link, , , move, ...more] = runbook('docs/migration.md')
+  const [rights, link, , , , move, ...more] = runbook('docs/migration.md')
   ok(rights && link && move)
   strictEqual(more.length, 0)
   const shell = await shellFor(node)
@@ -180,14 +180,15 @@ test('docs/migration.md migrates with a manual promote', { skip }, async () => {
 })
 
 test('docs/migration.md migrates with lockstep cutover', { skip }, async t => {
-  const [, link, allowBlock, cutover] = runbook('docs/migration.md')
-  ok(link && allowBlock && cutover)
+  const [, link, unpermitted, allowBlock, cutover] = runbook('docs/migration.md')
+  ok(link && unpermitted && allowBlock && cutover)
   const own = new Opened()
   t.after(() => own.close())
   const node = await own.add(LockstepNode.start(destinationOptions()))
   const site = { node, shell: await own.add(shellFor(node)) }
   await run(link, site)
   await mirrorsAre(node, 'ACTIVE')
+  match((await site.shell.run(unpermitted)).output, /write-block +FAILED.*needs Alter/s)
   await run(allowBlock, site)
   await run(cutover, site)
   await mirrorsAre(node, 'STOPPED')

@@ -53,6 +53,16 @@ export async function checkUsers(link: CutoverLink, atSource: ClusterAcls): Prom
     )
 }
 
+export async function checkAlterPermission({ source, signal }: CutoverLink): Promise<Finding[]> {
+  const isAllowed = await source.admin.mayAlterAcls(signal)
+  if (isAllowed === undefined)
+    return [finding('INFO', 'source', 'The block needs Alter on the cluster, which this source does not report.')]
+  const message =
+    "The link's principal needs Alter on the source cluster. " +
+    'Grant it with: kafka-acls --add --allow-principal PRINCIPAL --operation Alter --cluster'
+  return isAllowed ? [] : [finding('FAILED', 'source', message)]
+}
+
 export function checkWriteBlock(link: CutoverLink, atSource: ClusterAcls, request: CutoverRequest): Finding[] {
   if (atSource.kind !== 'acls')
     return [finding('WARNING', 'source', 'The source has no authorizer, so the cutover waits until producers stop.')]

@@ -250,6 +250,9 @@ test('a cutover that is not ready does not begin', async () => {
   await rejects(begin(world, { selection: { names: ['orders', 'typo'] } }), /typo: The link has no such mirror/)
   await rejects(begin(world, { selection: { pattern: 'typo' } }), /No running mirror topic matches/)
   await rejects(begin(world, { ...all, blockWrites: true }), /first ACL on orders/)
+  world.source.admin.hasAlter = false
+  await rejects(begin(world), /not ready.*needs Alter on the source cluster/)
+  world.source.admin.hasAlter = true
   commitAtSource(world, 'billing', { 'orders/0': 1 })
   world.cluster.groups.set('billing', { offsets: new Map(), hasMembers: true })
   await rejects(begin(world), /billing: .* members at the destination/)

@@ -7,7 +7,7 @@ import { listed } from '../../api/errors.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { brokerFence } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
-import { checkAcls, checkUsers, checkWriteBlock } from './access-checks.ts'
+import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
 import { readingGroups } from './source-groups.ts'
 
@@ -40,7 +40,12 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     run('acls', 'WARNING', async () => checkAcls(link, await acls)),
     run('users', 'WARNING', async () => checkUsers(link, await acls)),
     ...(request.blockWrites
-      ? [run('write-block', 'FAILED', async () => checkWriteBlock(link, await acls, request))]
+      ? [
+          run('write-block', 'FAILED', async () => [
+            ...checkWriteBlock(link, await acls, request),
+            ...(await checkAlterPermission(link)),
+          ]),
+        ]
       : []),
   ])
   return {
