@@ -24,6 +24,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   RUNNING: 'busy',
   STARTING: 'busy',
   WARNING: 'warn',
+  TROUBLED: 'warn',
   IN_USE: 'warn',
   STALE: 'warn',
   CLAMPED: 'warn',

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { CreateLink } from '../actions/create-link.tsx'
 import { links, nodes, trouble } from '../live/cluster-state.ts'
-import { linkHref, linkStatus, type Problem, problemsOf } from '../live/problems.ts'
+import { linkHref, linkStatus, type Problem, problemsOf, TROUBLED } from '../live/problems.ts'
 import { remoteOf } from '../live/remote-clusters.ts'
 import { Button } from '../parts/button.tsx'
 import { CatchUpBar } from '../parts/catch-up.tsx'
@@ -139,6 +139,7 @@ function LinkCard({ link }: { readonly link: LinkData }) {
 /** How far a link is behind and how fast it copies, now and lately: entries of a list of figures. */
 export function CopyFigures({ link }: { readonly link: LinkData }) {
   const samples = link.lag_history ?? []
+  const isMirroring = link.mirror_status_counts.some(({ mirror_status: status }) => status !== 'STOPPED')
   // A mirror has no time lag until it has caught up once, so during a catch-up the link's maximum may be too low.
   const hasTimeLag = link.max_lag !== null && !link.catch_up
   return (
@@ -146,7 +147,7 @@ export function CopyFigures({ link }: { readonly link: LinkData }) {
       <div>
         <dt>Max partition lag</dt>
         {link.max_lag === null ? (
-          <dd class="not-known">{link.topic_names.length === 0 ? 'no mirrors' : 'unknown'}</dd>
+          <dd class="not-known">{isMirroring ? 'unknown' : 'no running mirrors'}</dd>
         ) : (
           <dd class="live-figure">
             <strong>{numberText(link.max_lag)}</strong> {link.max_lag === 1 ? 'record' : 'records'}
@@ -158,7 +159,7 @@ export function CopyFigures({ link }: { readonly link: LinkData }) {
       <div>
         <dt>Throughput</dt>
         <dd class="live-figure">
-          <strong>{throughputText(samples)}</strong>
+          <strong>{throughputText(isMirroring ? samples : [])}</strong>
         </dd>
         <Sparkline values={samples.map(sample => sample.bytes_per_second)} tone="good" />
       </div>
@@ -168,7 +169,14 @@ export function CopyFigures({ link }: { readonly link: LinkData }) {
 
 /** How many mirrors are how, as a bar and in words. */
 export function MirrorCounts({ link }: { readonly link: LinkData }) {
-  const counts = link.mirror_status_counts
+  const degraded = link.troubled_mirror_count
+  const counts = [
+    ...link.mirror_status_counts.map(({ mirror_status: status, count }) => ({
+      status,
+      count: status === 'ACTIVE' ? count - degraded : count,
+    })),
+    { status: TROUBLED, count: degraded },
+  ].filter(({ count }) => count > 0)
   const total = counts.reduce((sum, { count }) => sum + count, 0)
   if (total === 0) return link.link_mode === 'SOURCE' ? null : <p class="muted">No mirrors yet.</p>
   return (
@@ -179,10 +187,10 @@ export function MirrorCounts({ link }: { readonly link: LinkData }) {
         ))}
       </svg>
       <ul>
-        {counts.map(({ mirror_status: status, count }) => (
+        {counts.map(({ status, count }) => (
           <li key={status}>
             <a href={`${linkHref(link.link_name)}?status=${status}`} class={`count ${toneOf(status)}`}>
-              <strong>{numberText(count)}</strong> {statusWords(status)}
+              <strong>{numberText(count)}</strong> {status === TROUBLED ? 'degraded' : statusWords(status)}
             </a>
           </li>
         ))}
@@ -191,9 +199,9 @@ export function MirrorCounts({ link }: { readonly link: LinkData }) {
   )
 }
 
-function segments(counts: LinkData['mirror_status_counts'], total: number) {
+function segments(counts: readonly { status: string; count: number }[], total: number) {
   let x = 0
-  return counts.map(({ mirror_status: status, count }) => {
+  return counts.map(({ status, count }) => {
     const width = (count / total) * 100
     const segment = { status, x, width }
     x += width
