@@ -47,7 +47,7 @@ export async function checkJoining(
     clusterId: rights.clusterId,
     facts: [
       `the active controller is ${image.controllerId}, the metadata was read up to offset ${image.offset}`,
-      `the cluster has ${brokers.length} brokers (${brokers
+      `the cluster has ${brokers.length} broker${brokers.length === 1 ? '' : 's'} (${brokers
         .map(({ id }) => id)
         .sort((a, b) => a - b)
         .join(', ')}) and ${image.topics.size} topics, at metadata.version ${level}`,

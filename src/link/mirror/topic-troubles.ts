@@ -74,7 +74,7 @@ export class TopicTroubles {
       trouble.kind === 'topic-id-changed'
         ? `the source topic has id ${trouble.found} instead of ${trouble.expected}: it was deleted and recreated`
         : trouble.message
-    return { error: errors[trouble.kind], reason: `${text} (for ${Math.round(lastedMs / 1000)} s)` }
+    return { error: errors[trouble.kind], reason: `${text} (retried for ${Math.round(lastedMs / 1000)} s)` }
   }
 
   /** A fetch of this partition was answered: what lasted is over. */

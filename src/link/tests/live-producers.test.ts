@@ -46,6 +46,8 @@ test('stranded records are counted in old and new partitions, through a restart 
   world.source.failure = { failure: 'tcp', message: 'connection refused' }
   await round(world)
   deepEqual([stranded(world)?.records, world.engine.describeLink('west').strandedMirrors], [907, 1])
+  const { warnings } = await world.engine.deleteLink('west', { force: false, validateOnly: true })
+  match(warnings.join(), /Records of orders are stranded at the source/)
   await world.engine.stop()
 })
 

@@ -81,12 +81,13 @@ test('what is cut off is exported first where that is asked for, and the mirror 
   const tail = world.east.cluster.topicNamed('orders')?.logs[0]?.batches.at(-1)?.bytes
   const [row] = await restore(world.east, ['orders'], { exportDivergent: true, paused: true })
   equal(row?.errorCode, null)
+  match(row?.warnings?.join() ?? '', /exports the records to orders\/0\/8$/)
   await world.pass(2000)
   equal(world.east.status('orders'), 'PAUSED')
   equal(world.east.end('orders'), 8)
   deepEqual([...world.east.exported], [['orders/0/8', tail]])
   const [newest] = world.east.engine.describeHistory('twin', 'orders')
-  equal(newest?.reason, 'restored, truncated: 0 to 8 (4); exported to orders/0/8')
+  equal(newest?.reason, 'restored, truncated 4 record(s) of partition 0 from offset 8; exported to orders/0/8')
   equal(world.east.engine.incidentCounts().get('fork'), 1)
   await world.stop()
 })
@@ -286,7 +287,7 @@ test('start offsets of share groups beyond the cut are clamped, too', async () =
   deepEqual(starts, [8, 5, 12])
   // Whoever has members cannot be set: that is told.
   const [{ reason } = { reason: '' }] = world.east.engine.describeHistory('twin', 'orders')
-  match(reason, /^restored, truncated: .*; offsets of 1 group\(s\) may be beyond the log end: working \(.+\)$/)
+  match(reason, /^restored, truncated .*; offsets of 1 group\(s\) may be beyond the log end: working \(.+\)$/)
   equal(world.east.engine.incidentCounts().get('group_beyond_end'), 1)
   await world.stop()
 })

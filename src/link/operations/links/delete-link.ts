@@ -2,7 +2,7 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
-import { linkError } from '../../api/errors.ts'
+import { linkError, listed } from '../../api/errors.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
@@ -32,6 +32,12 @@ export async function deleteLink(
   const warnings = kept > 0 ? [`The history of ${kept} mirror topic(s) is deleted. The topics are kept.`] : []
   const acls = context.desired.ownedAcls(link.linkId).length
   if (acls > 0) warnings.push(`${acls} ACL(s) that the link created are kept and no longer synced.`)
+  const stranded = context.desired
+    .mirrorsOf(link.linkId)
+    .filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records)
+    .map(({ mirrorTopic }) => mirrorTopic)
+  if (stranded.length > 0)
+    warnings.push(`Records of ${listed(stranded)} are stranded at the source. Without the link, nothing reports them.`)
   if (options.validateOnly) return { failedOver: open, warnings }
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)

@@ -118,7 +118,9 @@ async function assertReversible(context: Context, id: MirrorId, look: typeof out
 function peerWarnings(contents: StatusContents, { linkId, name }: LinkRecord): string[] {
   const problem = peerProblem(contents, linkId)
   if (problem === undefined) return []
-  return [`The reverse waits while link '${name}' reports an error at the remote cluster: ${problem}.`]
+  return [
+    `The reverse waits while the other side of link '${name}' has an error. Its last check reported: "${problem}"`,
+  ]
 }
 
 interface OtherSide {

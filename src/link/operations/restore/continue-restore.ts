@@ -13,7 +13,7 @@ import type { Phase } from '../../state/phases.ts'
 import type { CutRecord, MirrorRecord } from '../../state/records/mirror-record.ts'
 import { settleGroups } from '../../tasks/groups/settle-groups.ts'
 import { finishGivingBack } from '../../tasks/reversal/return-source.ts'
-import { cutTails, exportPaths } from './cut-tails.ts'
+import { cutTails, exportNotes, exportPaths } from './cut-tails.ts'
 import { finishGivingUp, giveUpRestore } from './give-up-restore.ts'
 import { planRestore } from './plan-restore.ts'
 
@@ -81,13 +81,13 @@ export async function decideRestore(context: RestoreContext, id: MirrorId, phase
     await phase.barrier()
     const records = sum(cuts)
     const reason = `${records} record(s) that the remote cluster does not have are being truncated`
-    await context.changes.transition(id, { event: 'caughtUp', reason }, record => {
+    const decided = await context.changes.transition(id, { event: 'caughtUp', reason }, record => {
       const givenUp = record.restore?.givenUp ?? record.reversal?.givenUp
       if (givenUp !== undefined) throw new Error(`the restore was cancelled: ${givenUp}`)
       if (!record.restore) return record
       return { ...record, startOffsets: starts(record, cuts), restore: { ...record.restore, cuts } }
     })
-    return { cuts, warnings }
+    return { cuts, warnings: [...warnings, ...exportNotes(context, decided)] }
   } catch (error) {
     const isFinal = error instanceof OperationalError && !error.row.retriable
     if (isFinal) await stayAsBefore(context, id, `not restored: ${error.message}`)
@@ -115,10 +115,12 @@ async function finishRestore(context: RestoreContext, id: MirrorId, phase: Phase
   await cutTails(context, record, phase)
   const groups = await phase.once(settleGroups, context, record)
   if (sum(cuts) > 0) context.incidents.count('fork')
-  const places = cuts.map(({ partition, offset, messages }) => `${partition} to ${offset} (${messages})`)
+  const places = cuts.map(
+    ({ partition, offset, messages }) => `${messages} record(s) of partition ${partition} from offset ${offset}`,
+  )
   const paths = exportPaths(context, record)
   const exported = paths.length === 0 ? '' : `; exported to ${listed(paths)}`
-  const reason = `restored, truncated: ${listed(places)}${exported}${groups}`
+  const reason = `restored, truncated ${listed(places)}${exported}${groups}`
   await context.changes.transition(id, { event: 'caughtUp', reason, paused }, next => ({ ...next, stopPoints: [] }))
   context.logger.info('restored a topic as a mirror', { topic: id.mirrorTopic, recordsCut: sum(cuts) })
 }

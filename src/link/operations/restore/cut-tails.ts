@@ -39,6 +39,12 @@ export function exportPaths({ tailExports }: Pick<OperationContext, 'tailExports
   return tailExports ? tails.map(tail => tailExports.pathOf(tail)) : []
 }
 
+export const exportNotes = (
+  context: Pick<OperationContext, 'tailExports'>,
+  record: MirrorRecord | undefined,
+): string[] =>
+  (record ? exportPaths(context, record) : []).map(path => `The link coordinator exports the records to ${path}`)
+
 function exportedTail({ mirrorTopic: topic, restore }: MirrorRecord, cut: CutRecord): ExportedTail | undefined {
   if (!restore?.exportsTail || cut.endOffset <= cut.offset) return undefined
   return { topic, partition: cut.partition, baseOffset: cut.offset, timeMs: restore.sinceMs }

@@ -15,7 +15,7 @@ import { askSource, assertTransition, type OperationContext, requireRunning } fr
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { CutRecord, RestoreRecord } from '../../state/records/mirror-record.ts'
 import { type DecidedRestore, sum } from './continue-restore.ts'
-import { exportPaths } from './cut-tails.ts'
+import { exportNotes } from './cut-tails.ts'
 
 type Context = Pick<
   OperationContext,
@@ -38,8 +38,7 @@ export async function repairMirror(context: Context, id: MirrorId, paused: boole
     return context.changes.transition({ ...id, topicId }, { event: 'restore', reason }, next => ({ ...next, restore }))
   })
   void context.reconcile()
-  const paths = record ? exportPaths(context, record) : []
-  return { cuts, warnings: [...warnings, ...paths.map(path => `The link coordinator exports the records to ${path}`)] }
+  return { cuts, warnings: [...warnings, ...exportNotes(context, record)] }
 }
 
 export async function previewRepair(context: Context, id: MirrorId): Promise<DecidedRestore> {

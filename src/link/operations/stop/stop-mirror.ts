@@ -80,7 +80,7 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const retention = await retentionAtRisk(context, context.changes.current(id))
 
   await phase.begin('release')
-  const { trueConfigs: configs, stopping, stopPoints } = context.changes.current(id)
+  const { trueConfigs: configs, stopping, stopPoints, reversal } = context.changes.current(id)
   const verb = stopping?.verb ?? 'failover'
   const { plan, endOffsets } = handOver
   const withOpenTransactions = new Set(stopPoints.flatMap(point => (point.openTransactions > 0 ? point.partition : [])))
@@ -92,7 +92,7 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const told = warnings.length === 0 ? '' : `; ${warnings.join('; ')}`
   const record = await context.changes.transition(id, {
     event: verb === 'promote' ? 'caughtUp' : 'failover',
-    reason: `stopped by ${verb}${overlaps(stopPoints)}${told}`,
+    reason: `stopped by ${reversal && verb === 'promote' ? 'reverse' : verb}${overlaps(stopPoints)}${told}`,
   })
   if (!record) throw new TypeError('a stop leads to STOPPED')
   context.logger.info('mirror topic stopped', { topic: id.mirrorTopic, stopPoints: record.stopPoints.length })

@@ -36,7 +36,8 @@ export function checkedChain(
 }
 
 function warningsOf(behind: SourceChain, { hops, end }: MirrorChain): string[] {
-  if (behind.kind === 'unknown') return [`Not checked for loops: ${behind.message}.`]
+  if (behind.kind === 'unknown')
+    return [`Not checked for loops: ${behind.message}. A loop is possible only if the source topic is itself a mirror.`]
   if (end === 'unchecked')
     return [`Not checked for loops beyond cluster ${hops.at(-1)?.clusterId}: ${chainText(hops)}.`]
   if (end === 'too-long') return [`Not checked for loops beyond ${hops.length} clusters: ${chainText(hops)}.`]

@@ -68,7 +68,10 @@ test('a mirror that has stopped, or a record of an earlier topic of the name, is
 
 test('what could not be checked is a warning that says why', () => {
   const warningOf = (view: SourceStatusView) => checkedChain(view, planned).warnings.join()
-  match(warningOf({ kind: 'absent' }), /^Not checked for loops: the remote cluster publishes no __lockstep_status\.$/)
+  match(
+    warningOf({ kind: 'absent' }),
+    /^Not checked for loops: the remote cluster publishes no __lockstep_status\. A loop/,
+  )
   match(warningOf({ kind: 'refused', message: 'no rights' }), /no rights/)
   match(warningOf({ kind: 'failed', error: new Error('timed out'), contents: undefined }), /timed out/)
   match(warningOf(published([hop('C')], { chainEnd: 'unchecked' })), /beyond cluster C/)
