@@ -57,6 +57,7 @@ export const RUN_NODES: readonly CommandRow[] = [
         text: 'validate the configuration, report all problems and exit without creating anything',
       },
     ],
+    examples: ['server --config lockstep.properties --check', 'server --config lockstep.properties'],
     load: async () => (_context, _args, options: ServerOptions) => runServer(options),
   },
   {

@@ -79,7 +79,12 @@ export function printReport(
   const { lines, data, warnings = [] } = report
   if (context.format !== 'human') return printData(context, { ...data, warnings })
   for (const line of lines) printText(context.terminal, line)
-  for (const warning of warnings) context.terminal.err(`Warning: ${warning}\n`)
+  printWarnings(context, warnings)
+}
+
+/** Prints to standard error, for people only. Standard output keeps its format. */
+export function printWarnings({ format, terminal }: CommandContext, warnings: readonly string[]): void {
+  if (format === 'human') for (const warning of warnings) terminal.err(`Warning: ${oneLine(warning)}\n`)
 }
 
 /** Precedes a table that would otherwise look like the result of a real run. Standard output keeps its format. */
@@ -148,16 +153,19 @@ function record<Row>(row: Row, columns: readonly Column<Row>[]): Record<string, 
   )
 }
 
-/** One line; what could move the cursor is no part of a text. */
 function cell<Row>(column: Column<Row>, row: Row): string {
   const value = column.text ? column.text(row) : column.value(row)
   if (value === null || value === undefined) return ''
-  return (typeof value === 'object' ? JSON.stringify(value) : String(value)).replace(/\p{Cc}+/gu, ' ').trim()
+  return oneLine(typeof value === 'object' ? JSON.stringify(value) : String(value))
 }
+
+/** Removes control characters, which could move the cursor. */
+const oneLine = (text: string): string => text.replace(/\p{Cc}+/gu, ' ').trim()
 
 const GOOD = /^(ACTIVE|PASSED|YES|SYNCED|HEALTHY|INCLUDE|EQUAL)$/
 const BAD = /^(FAILED|IN_ERROR|LINK_FAILED|UNAVAILABLE|SOURCE_UNAVAILABLE|CONFLICT|NO|DIFFERENT|UNHEALTHY)$/
-const NOTED = /^(PAUSED|LINK_PAUSED|PENDING_\w+|WARNING|UNKNOWN|WAITING|SKIPPED|IN_USE|STALE|CLAMPED|INCOMPLETE)$/
+const NOTED =
+  /^(PAUSED|LINK_PAUSED|DEGRADED|PENDING_\w+|WARNING|UNKNOWN|WAITING|SKIPPED|IN_USE|STALE|CLAMPED|INCOMPLETE)$/
 
 /** States in colours, where there are colours. */
 export function paint(terminal: Terminal, text: string): string {

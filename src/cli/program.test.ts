@@ -107,6 +107,22 @@ test('mirror list and describe show lags per topic and per partition', async () 
   match(human.out, /Reason: because\n\nAllowed actions: pause, promote, failover, delete\n/)
 })
 
+test('an ACTIVE mirror that cannot fetch is never shown as healthy', async () => {
+  const engine = new FakeEngine()
+  const reason = 'topic \x1b[2J is missing'
+  engine.mirrors = [fakeMirror('orders', { reason }), fakeMirror('payments')]
+  const mirrorProblems = [{ topic: 'orders', status: 'ACTIVE' as const, reason }]
+  engine.links = [{ ...fakeLink('west', ZERO_UUID), troubledMirrors: 3, mirrorProblems }]
+  const warning = 'Warning: Mirror topic "orders" of link "west" is degraded: topic  [2J is missing\n'
+  const more = 'Warning: Link "west" has errors in 2 more mirror topics. Run: lockstep mirror list --link west\n'
+  const run = (command: string) => lockstep(engine, command.split(' '))
+  for (const command of ['mirror list', 'mirror describe orders --link west'])
+    strictEqual((await run(command)).err, warning)
+  for (const command of ['link list', 'link describe west']) strictEqual((await run(command)).err, warning + more)
+  strictEqual((await run('link list -o json')).err, '')
+  match((await run('top --once')).out, /orders +2 +DEGRADED .*\npayments +2 +ACTIVE /)
+})
+
 test('mirror create names the topic and passes overrides', async () => {
   const engine = new FakeEngine()
   const args = [

@@ -93,7 +93,7 @@ const dataOf = (rows: readonly TopRow[], sort: Sort) =>
     ...(row.catchUp ? { catch_up: row.catchUp } : {}),
   }))
 
-const clock = () => new Date().toTimeString().slice(0, 8)
+const clock = () => `${new Date().toISOString().slice(11, 19)} UTC`
 
 function paintsOf({ terminal }: CommandContext): Paints {
   return {

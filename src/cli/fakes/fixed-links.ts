@@ -38,6 +38,14 @@ const link = (name: string, change: object = {}) => ({
     { state_category: 'ACTIVE', count: 10 },
     { state_category: 'IN_ERROR', count: 2 },
   ],
+  mirror_status_counts: [
+    { mirror_status: 'ACTIVE', count: 1 },
+    { mirror_status: 'FAILED', count: 1 },
+  ],
+  troubled_mirror_count: 0,
+  mirror_problems: [
+    { mirror_topic_name: 'payments', mirror_status: 'FAILED', reason: 'the source topic was deleted and recreated' },
+  ],
   ...change,
 })
 
@@ -48,6 +56,8 @@ const broken = link('a-link-with-a-rather-long-name', {
   link_error: 'BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR',
   link_error_message: 'cannot connect to kafka-1.west.example.org:9092: connection refused',
   category_counts: [],
+  mirror_status_counts: [],
+  mirror_problems: [],
 })
 
 const explanation = {

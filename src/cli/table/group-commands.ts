@@ -7,6 +7,7 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
     path: 'group list',
     text: 'list the group offsets that a link syncs, with their status',
     options: [link('the link')],
+    examples: ['group list --link west'],
     load: async () => (await import('../commands/group/list.ts')).listGroups,
   },
   {

@@ -55,6 +55,7 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     path: 'link list',
     text: 'list links',
     options: [{ flags: '--include-topics', text: 'one row for every mirror topic of each link' }],
+    examples: ['link list --include-topics'],
     load: async () => (await import('../commands/link/list.ts')).listLinks,
   },
   {
@@ -62,9 +63,10 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     text: 'show one link',
     argument: '<link>',
     completes: ['links'],
+    examples: ['link describe west'],
     load: async () => (await import('../commands/link/describe.ts')).describeLink,
   },
-  { path: 'link update', ...UPDATE },
+  { path: 'link update', ...UPDATE, examples: ['link update west --config consumer.offset.sync.ms=5000'] },
   {
     path: 'link delete',
     text: 'delete links; refused while a mirror is not STOPPED',

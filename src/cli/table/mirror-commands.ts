@@ -25,6 +25,7 @@ const EXAMPLES: Partial<Record<MirrorAction, readonly string[]>> = {
   promote: ['orders payments --link west --together --wait', '--pattern ".*" --link west'],
   failover: ['orders --link west --dry-run', '--pattern ".*" --link west --wait=10m'],
   'reverse-and-start-mirror': ['orders --link twin --wait'],
+  'reverse-and-pause-mirror': ['orders --link twin --wait'],
   'truncate-and-restore': ['orders --link twin --export-divergent'],
 }
 

@@ -17,6 +17,7 @@ export const NODE_COMMANDS: readonly CommandRow[] = [
       { flags: '--resume', text: 'allow new mirrors on a drained node; partitions are not moved back' },
       FORCE,
     ],
+    examples: ['node drain 1001 --dry-run'],
     load: async () => (await import('../commands/node/drain.ts')).drainNode,
   },
   {

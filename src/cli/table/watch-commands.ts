@@ -60,6 +60,7 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
       { flags: '--interval <time>', text: 'poll interval (500ms, 5s; default 1s)' },
       { flags: '--once', text: 'print the table once and exit' },
     ],
+    examples: ['top --link west'],
     load: async () => (await import('../commands/top.ts')).showTop,
   },
   {

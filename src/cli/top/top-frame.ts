@@ -47,7 +47,7 @@ const TOPIC: TopColumn = { heading: 'TOPIC', text: row => row.topic, isText: tru
 const PARTITION: TopColumn = { heading: 'PART', text: row => String(row.partition ?? ''), dispensable: 0 }
 const PARTITIONS: TopColumn = { heading: 'PARTS', text: row => String(row.partitions), dispensable: 3 }
 const FIGURES: readonly TopColumn[] = [
-  { heading: 'STATUS', text: row => row.status, isText: true, dispensable: 0 },
+  { heading: 'STATUS', text: row => (row.isDegraded ? 'DEGRADED' : row.status), isText: true, dispensable: 0 },
   { heading: 'LAG', text: row => (row.lag === null ? '?' : grouped(row.lag)), dispensable: 0 },
   { heading: 'TIME', text: row => (row.lagMs === null ? '?' : timeText(row.lagMs)), dispensable: 2 },
   { heading: 'RECORDS/S', text: row => rateText(row.recordsPerSecond, grouped), dispensable: 4 },
@@ -137,5 +137,6 @@ function summary({ rows, subject, time }: Picture): string {
 
 function helpLines(): string[] {
   const width = Math.max(...KEYS.map(([key]) => displayWidth(key)))
-  return ['', ...KEYS.map(([key, meaning]) => `  ${padEnd(key, width)}  ${meaning}`)]
+  const keys = KEYS.map(([key, meaning]) => `  ${padEnd(key, width)}  ${meaning}`)
+  return ['', ...keys, '', '  TIME is how long ago the mirror was in sync, or ? if it has not been yet.']
 }

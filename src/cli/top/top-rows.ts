@@ -1,5 +1,7 @@
 /** The rows of `lockstep top`: lags of mirrors, and rates between two samples. Pure; called by the command. */
+
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { isDegraded } from '../commands/mirror-warnings.ts'
 
 /** What a node said at a moment; `timeMs` is of a clock that only goes forward. */
 export interface Sample {
@@ -14,6 +16,7 @@ export interface TopRow {
   readonly partition: number | undefined
   readonly partitions: number
   readonly status: string
+  readonly isDegraded?: boolean
   /** In records, of all partitions together; null = not known. */
   readonly lag: number | null
   readonly lagMs: number | null
@@ -58,6 +61,7 @@ function partRow(
     partition: part.partition,
     partitions: 1,
     status: part.partition_state === 'FAILED' ? 'FAILED' : mirror.mirror_status,
+    isDegraded: part.partition_state !== 'FAILED' && isDegraded({ ...mirror, reason: part.reason }),
     lag: part.lag,
     lagMs: part.lag_ms,
     recordsPerSecond: rate(part.log_end_offset, old?.log_end_offset),
@@ -74,6 +78,7 @@ function wholeRow(mirror: MirrorData, parts: readonly TopRow[]): TopRow {
     partition: undefined,
     partitions: mirror.num_partitions,
     status: mirror.mirror_status,
+    isDegraded: isDegraded(mirror),
     lag: sum(parts.map(part => part.lag)),
     lagMs: mirror.lag_ms,
     catchUp: mirror.catch_up,

@@ -76,12 +76,12 @@ async function question(context: CommandContext, names: readonly string[], optio
 async function lossesOf(context: CommandContext, name: string, dry: LinkReport): Promise<string[]> {
   const failedOver = new Set(dry.failed_over ?? [])
   if (failedOver.size === 0) {
-    const { topic_names: topics } = await context.admin.describeLink(name)
-    return topics.length === 0
-      ? []
-      : [
-          `The history of ${counted(topics.length, 'mirror topic')} of link "${name}" will be deleted. The topics are kept.`,
-        ]
+    const { topic_names: topics, stranded_mirror_count: stranded } = await context.admin.describeLink(name)
+    if (topics.length === 0) return []
+    return [
+      `The history of ${counted(topics.length, 'mirror topic')} of link "${name}" will be deleted. The topics are kept.`,
+      ...(stranded > 0 ? [`Records of ${counted(stranded, 'topic')} are still stranded at the source.`] : []),
+    ]
   }
   const data = await context.admin.listMirrors(name)
   const lags = data.filter(mirror => failedOver.has(mirror.mirror_topic_name)).flatMap(mirror => mirror.mirror_lags)

@@ -1,8 +1,10 @@
 /** `lockstep link describe` */
+
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printOne } from '../../output.ts'
 import { catchUpDetails } from '../../words.ts'
+import { warnOfLinkProblems } from '../mirror-warnings.ts'
 import { linkColumns } from './list.ts'
 
 const STATES: Column<{ link: LinkData; topic: undefined }> = {
@@ -19,4 +21,5 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
   if (catchUp)
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
   printOne(context, { link, topic: undefined }, columns)
+  warnOfLinkProblems(context, link)
 }

@@ -1,7 +1,9 @@
 /** `lockstep link list` */
+
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows } from '../../output.ts'
+import { warnOfLinkProblems } from '../mirror-warnings.ts'
 
 interface Row {
   readonly link: LinkData
@@ -36,4 +38,5 @@ export const listLinks: CommandAction<{ includeTopics?: boolean }> = async (cont
   const columns = withTopics ? [...linkColumns.slice(0, 2), TOPIC, ...linkColumns.slice(2)] : linkColumns
   const empty = links.length === 0 ? 'No cluster links.' : 'No cluster link has mirror topics.'
   printRows(context, rows, { columns, empty })
+  for (const link of links) warnOfLinkProblems(context, link)
 }

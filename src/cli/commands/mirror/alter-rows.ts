@@ -78,6 +78,17 @@ function notesOf(answer: readonly AlterRow[], isDry: boolean): string[] {
   ]
 }
 
+/** The records that a failover leaves at the source. The lag excludes writes after the source's last response. */
+export function lossOf(rows: readonly AlterRow[], isDry: boolean): string[] {
+  const lags = rows.map(row => row.partitions.reduce((sum, part) => sum + (part.last_known_lag ?? 0), 0))
+  const records = lags.reduce((sum, lag) => sum + lag, 0)
+  if (records === 0) return []
+  const topics = counted(lags.filter(lag => lag > 0).length, 'topic')
+  return [
+    `The failover ${isDry ? 'would leave' : 'left'} at least ${counted(records, 'record')} of ${topics} unmirrored.`,
+  ]
+}
+
 function rowsOf(row: AlterRow): Row[] {
   const isFailed = isRefused(row)
   const shared = {

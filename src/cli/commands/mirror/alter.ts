@@ -6,9 +6,9 @@ import type { CommandAction } from '../../command-row.ts'
 import { confirm } from '../../context.ts'
 import { PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
-import { announceDryRun } from '../../output.ts'
+import { announceDryRun, printWarnings } from '../../output.ts'
 import { UsageError } from '../../usage-error.ts'
-import { isRefused, printAlterRows, refusalText } from './alter-rows.ts'
+import { isRefused, lossOf, printAlterRows, refusalText } from './alter-rows.ts'
 import { PROMPTS } from './prompts.ts'
 import { printRestoreRows } from './restore-rows.ts'
 import { waitUntil } from './wait.ts'
@@ -47,6 +47,7 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     if (dryRun) announceDryRun(context)
     if (action === 'truncate-and-restore') printRestoreRows(context, rows, options.includePartitions)
     else printAlterRows(context, rows, dryRun)
+    if (action === 'failover') printWarnings(context, lossOf(rows, dryRun))
     const names = accepted(rows).map(row => row.mirror_topic_name)
     if (timeoutMs !== undefined && !dryRun && names.length > 0)
       await waitUntil(context, names, { link, action, timeoutMs })

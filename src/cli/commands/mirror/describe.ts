@@ -1,8 +1,10 @@
 /** `lockstep mirror describe` */
+
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText } from '../../words.ts'
+import { warnOfDegradedMirrors } from '../mirror-warnings.ts'
 import { peerText } from './wait.ts'
 
 interface Row {
@@ -53,7 +55,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   }
   if (mirror.catch_up) note(`Catch-up: ${catchUpDetails(mirror.catch_up)}`)
   for (const { partition, reason } of lags)
-    if (reason !== null && reason !== mirror.reason) note(`Partition ${partition}: ${reason}`)
+    if (reason !== null && !mirror.reason?.includes(reason)) note(`Partition ${partition}: ${reason}`)
   if (mirror.reason !== null) note(`Reason: ${mirror.reason}`)
   if (mirror.stranded?.records) {
     const { records, checked_time_ms: checkedMs, partitions } = mirror.stranded
@@ -66,6 +68,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   }
   if (mirror.reversal) note(reversalText(mirror.reversal))
   note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)
+  warnOfDegradedMirrors(context, [mirror])
 }
 
 function reversalText(reversal: NonNullable<MirrorData['reversal']>): string {

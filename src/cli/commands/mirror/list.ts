@@ -1,7 +1,9 @@
 /** `lockstep mirror list` */
+
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows } from '../../output.ts'
+import { warnOfDegradedMirrors } from '../mirror-warnings.ts'
 
 const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Link Name', key: 'link_name', value: mirror => mirror.link_name },
@@ -28,6 +30,7 @@ export const listMirrors: CommandAction<Options> = async (context, _args, { link
   const data = await context.admin.listMirrors(link, { status: mirrorStatus?.toUpperCase() })
   const columns = data.some(mirror => mirror.stranded?.records) ? [...COLUMNS, STRANDED] : COLUMNS
   printRows(context, data, { columns, empty: 'No mirror topics.' })
+  warnOfDegradedMirrors(context, data)
 }
 
 /** The worst partition; unknown as long as one partition has never been fetched. */
