@@ -6,9 +6,16 @@ const CONNECTIONS_MAX = 32
 /** With two, the line stays busy while one connection waits for its next response. */
 const CONNECTIONS_MIN = 2
 const BYTES_PER_CONNECTION = 512 * 1024
+/**
+ * Half of what Kafka's default send buffer carries per round trip. A connection at that limit looks like a full line,
+ * so there must always be more connections than the measured rate needs, or the rate would never rise.
+ */
+const BYTES_PER_ROUND_TRIP = 48 * 1024
 const INITIAL_BYTES = 256 * 1024
 /** Consecutive ranges overlap by about two batches, so shorter ranges would waste too much of the line. */
 const RANGE_BATCHES_MIN = 20
+/** The window grows to hold ranges up to this size. Larger ones would delay visible progress for too long. */
+const GROWN_RANGE_BYTES_MAX = 4 * 1024 * 1024
 /** Requests leave at this multiple of the measured rate. Sent together, they would also finish together. */
 const PACING_GAIN = 2
 
@@ -35,8 +42,13 @@ export class BackfillWindow {
     return Math.min(wanted, this.#bytesMax)
   }
 
+  get #connectionsForRate(): number {
+    return this.#bytesPerMs === undefined ? 1 : Math.ceil((this.#bytesPerMs * this.#roundTripMs) / BYTES_PER_ROUND_TRIP)
+  }
+
   get connections(): number {
-    return Math.min(CONNECTIONS_MAX, Math.max(CONNECTIONS_MIN, Math.floor(this.#bytes / BYTES_PER_CONNECTION)))
+    const forWindow = Math.floor(this.#bytes / BYTES_PER_CONNECTION)
+    return Math.min(CONNECTIONS_MAX, Math.max(CONNECTIONS_MIN, forWindow, this.#connectionsForRate))
   }
 
   /** Keeps the minimum, because queueing inflates the other samples. */
@@ -45,10 +57,13 @@ export class BackfillWindow {
   }
 
   shareOf(partitions: number, batchBytes: number): BackfillShare {
-    const bytes = this.#bytes / partitions
-    const ranges = bytes / Math.max(BYTES_PER_CONNECTION, RANGE_BATCHES_MIN * batchBytes)
-    const requests = Math.max(1, Math.floor(Math.min(ranges, this.connections / partitions)))
-    return { requests, bytes: Math.min(fitToBatches(bytes / requests, batchBytes), this.#bytesMax) }
+    const rangeBytes = RANGE_BATCHES_MIN * batchBytes
+    const forWindow = this.#bytes / Math.max(BYTES_PER_CONNECTION, rangeBytes)
+    const forRate =
+      rangeBytes > GROWN_RANGE_BYTES_MAX ? 1 : Math.min(this.#connectionsForRate, this.#bytesMax / rangeBytes)
+    const requests = Math.max(1, Math.floor(Math.min(Math.max(forWindow, forRate), this.connections) / partitions))
+    const bytes = Math.max(this.#bytes / partitions / requests, requests > 1 ? rangeBytes : 0)
+    return { requests, bytes: Math.min(fitToBatches(bytes, batchBytes), this.#bytesMax) }
   }
 
   /** Returns how long a read-ahead request of this size should wait. */
