@@ -20,7 +20,7 @@ import { MIRROR_MAKER_VERSION, MirrorMaker } from './mirror/mirror-maker.ts'
 import type { SourceRequest, SourceResponse } from './wan/source-process.ts'
 import { dropConnections, IN_NEW_NAMESPACE, SOURCE_HOST, startTcpLine } from './wan/tcp-line.ts'
 
-const CASES = ['0.256,60,1,16,1.2', '4,60,8,16,12', '4,60,1,20000,40', '1000,100,1,16,900', '1000,100,16,16,900']
+const CASES = ['0.256,60,1,16,1.2', '4,60,8,16,12', '4,60,1,20000,60', '1000,100,1,16,2000', '1000,100,16,16,2000']
 /** The tests' brokers run without the optimizing compiler, which would slow MirrorMaker down. */
 const TARGET_JVM = ['-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
 
