@@ -134,7 +134,7 @@ test('a node that is killed at any moment of a restore finishes it, whoever led 
     await eventually(async () => deepStrictEqual(await leadersOf(topic), [1001, 1001]))
     const [entry] = await original.link.history(topic)
     for (const [partition, offset] of common.entries())
-      match(entry?.reason ?? '', new RegExp(`\\b${partition} to ${offset} \\(18\\)`))
+      match(entry?.reason ?? '', new RegExp(`\\b18 record\\(s\\) of partition ${partition} from offset ${offset}\\b`))
   }
 })
 
