@@ -24,7 +24,8 @@ test('a mirror that is reversed becomes writable, and its source follows it with
     east.engine.describeHistory('twin', 'orders')[0]?.reason ?? '',
     /^reversed; both topics were read-only for \d+ ms; 0/,
   )
-  const [followed] = west.engine.describeHistory('twin', 'orders')
+  const [followed, stopped] = west.engine.describeHistory('twin', 'orders')
+  equal(stopped?.reason, 'stopped by reverse')
   match(
     `${followed?.event}: ${followed?.reason}`,
     /^reversed: the remote cluster mirrors this topic; both were read-only for \d+ ms$/,

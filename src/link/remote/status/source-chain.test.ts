@@ -70,7 +70,7 @@ test('what could not be checked is a warning that says why', () => {
   const warningOf = (view: SourceStatusView) => checkedChain(view, planned).warnings.join()
   match(
     warningOf({ kind: 'absent' }),
-    /^Not checked for loops: the remote cluster publishes no __lockstep_status\. A loop/,
+    /^Not checked for loops: the remote cluster publishes no __lockstep_status\. A loop is possible only if the source topic is itself a mirror\.$/,
   )
   match(warningOf({ kind: 'refused', message: 'no rights' }), /no rights/)
   match(warningOf({ kind: 'failed', error: new Error('timed out'), contents: undefined }), /timed out/)
