@@ -84,7 +84,7 @@ export function printReport(
 
 /** Prints to standard error, for people only. Standard output keeps its format. */
 export function printWarnings({ format, terminal }: CommandContext, warnings: readonly string[]): void {
-  if (format === 'human') for (const warning of warnings) terminal.err(`Warning: ${oneLine(warning)}\n`)
+  if (format === 'human') for (const warning of warnings) terminal.err(`Warning: ${plain(warning)}\n`)
 }
 
 /** Precedes a table that would otherwise look like the result of a real run. Standard output keeps its format. */
@@ -156,11 +156,11 @@ function record<Row>(row: Row, columns: readonly Column<Row>[]): Record<string, 
 function cell<Row>(column: Column<Row>, row: Row): string {
   const value = column.text ? column.text(row) : column.value(row)
   if (value === null || value === undefined) return ''
-  return oneLine(typeof value === 'object' ? JSON.stringify(value) : String(value))
+  return plain(typeof value === 'object' ? JSON.stringify(value) : String(value)).trim()
 }
 
-/** Removes control characters, which could move the cursor. */
-const oneLine = (text: string): string => text.replace(/\p{Cc}+/gu, ' ').trim()
+/** Replaces control characters, which could move the cursor. Group ids and transactional ids can contain them. */
+export const plain = (text: string): string => text.replace(/\p{Cc}+/gu, ' ')
 
 const GOOD = /^(ACTIVE|PASSED|YES|SYNCED|HEALTHY|INCLUDE|EQUAL)$/
 const BAD = /^(FAILED|IN_ERROR|LINK_FAILED|UNAVAILABLE|SOURCE_UNAVAILABLE|CONFLICT|NO|DIFFERENT|UNHEALTHY)$/

@@ -1,4 +1,5 @@
 /** `lockstep top`: asks the node again and again and shows lags and rates, on a screen as one picture that is written over. */
+
 import { styleText } from 'node:util'
 import { pause } from '../../admin/pause.ts'
 import { mirrorsPath } from '../../admin/resource-paths.ts'
@@ -12,6 +13,7 @@ import { type Paints, type Picture, pageOf, screenLines, tableLines } from '../t
 import { type Sample, SORTS, type Sort, sortedRows, type TopRow, topRows } from '../top/top-rows.ts'
 import { afterKey, type TopView } from '../top/top-view.ts'
 import { UsageError } from '../usage-error.ts'
+import { dateText } from '../words.ts'
 
 interface Options {
   readonly link?: string
@@ -93,7 +95,7 @@ const dataOf = (rows: readonly TopRow[], sort: Sort) =>
     ...(row.catchUp ? { catch_up: row.catchUp } : {}),
   }))
 
-const clock = () => `${new Date().toISOString().slice(11, 19)} UTC`
+const clock = () => `${dateText(Date.now()).slice(11)} UTC`
 
 function paintsOf({ terminal }: CommandContext): Paints {
   return {

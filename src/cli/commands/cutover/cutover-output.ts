@@ -1,7 +1,7 @@
 /** Prints the readiness report and the result of a cutover. */
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import type { CommandContext } from '../../context.ts'
-import { printData, printRows, printText } from '../../output.ts'
+import { printData, printRows, printText, printWarnings } from '../../output.ts'
 import { counted, timeText } from '../../words.ts'
 
 const FINDINGS_SHOWN = 5
@@ -43,8 +43,5 @@ export function printCutover(context: CommandContext, { kind: _, metadata: __, .
     const block = cutover.blocks_writes ? ' Writes stay blocked at the source.' : ''
     printText(terminal, `The topics are writable on this cluster. Start their clients here.${block}`)
   }
-  for (const warning of cutover.warnings) terminal.err(`Warning: ${plain(warning)}\n`)
+  printWarnings(context, cutover.warnings)
 }
-
-/** Group ids and transactional ids can contain control characters. */
-export const plain = (text: string): string => text.replace(/\p{Cc}+/gu, ' ')

@@ -1,4 +1,5 @@
 /** `lockstep cutover`: begins a cutover on the node, or attaches to the one in progress, and follows it to its end. */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import { linkPath } from '../../../admin/resource-paths.ts'
 import { isAway, RestFailure } from '../../../admin/rest-failure.ts'
@@ -7,10 +8,11 @@ import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { Interrupted, PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
+import { plain } from '../../output.ts'
 import { ProgressLines } from '../../progress-lines.ts'
 import { UsageError } from '../../usage-error.ts'
 import { counted } from '../../words.ts'
-import { plain, printCutover, printReadiness } from './cutover-output.ts'
+import { printCutover, printReadiness } from './cutover-output.ts'
 
 interface Options {
   readonly link: string

@@ -5,7 +5,7 @@ import type { LinkReport } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { failureText, PartlyFailed, withFlags } from '../../failure.ts'
-import { printData } from '../../output.ts'
+import { printData, printWarnings } from '../../output.ts'
 import { counted } from '../../words.ts'
 
 interface Options {
@@ -49,7 +49,7 @@ async function deleteLink(context: CommandContext, name: string, options: Option
       ? `, ${isDry ? 'failing' : 'failed'} over: ${report.failed_over.join(', ')}`
       : ''
     context.terminal.out(`${isDry ? '[DRY RUN] Would delete' : 'Deleted'} cluster link "${name}"${also}.\n`)
-    for (const warning of report.warnings) context.terminal.err(`Warning: ${warning}\n`)
+    printWarnings(context, report.warnings)
   }
   return { link_name: name, deleted: !isDry, failed_over: report.failed_over ?? [], warnings: report.warnings }
 }
