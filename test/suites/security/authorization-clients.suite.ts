@@ -121,13 +121,13 @@ test('kafka-acls adds, lists and removes as at a real cluster, and is refused as
 })
 
 /**
- * What was answered, or the class of the exception. A producer that was refused in the background throws a KafkaException with
- * that as its cause if it is asked later, and the exception itself if it was asked before: chance.
+ * The result of a call that sends at most one record, or the class of its exception. Timing decides how a producer reports
+ * a refused InitProducerId: `send` throws it inside a KafkaException, or the record's future fails. Both give the same class here.
  */
 async function outcome(call: Promise<unknown>): Promise<unknown> {
   try {
     const answer = await call
-    if (Array.isArray(answer) && answer[0]?.error) return answer.map(({ error, cause }) => rootOf(error, cause))
+    if (Array.isArray(answer) && answer[0]?.error) return rootOf(answer[0].error, answer[0].cause)
     return JSON.stringify(answer).replace(/\d+/g, 'n')
   } catch (error) {
     if (!(error instanceof JavaError)) throw error
