@@ -16,7 +16,7 @@ function settle({ bytesPerMs = 12_500, roundTripMs = 100, batchBytes = 16_000 })
     ok(requests * bytes <= BUDGET)
     const elapsedMs = roundTripMs + bytes / Math.min(SEND_BUFFER / roundTripMs, bytesPerMs / requests)
     for (const received of Array.from({ length: requests }, () => window.sent(0))) received(bytes, elapsedMs)
-    last = { requests, bytes, rate: (requests * bytes) / elapsedMs }
+    last = { requests, bytes, rate: (requests * (bytes - batchBytes)) / elapsedMs }
   }
   return last
 }
@@ -29,7 +29,13 @@ for (const roundTripMs of [50, 100, 200])
       ok(rate > 0.8 * 12_500, `${rate} bytes/ms`)
     })
 
+test('one partition of large batches uses as many connections as the budget allows', () => {
+  equal(settle({ batchBytes: 250_000 }).requests, 14)
+  equal(settle({ batchBytes: 1_000_000 }).requests, 7)
+})
+
 test('a thin line and very large batches get one request, without overlapping ranges', () => {
   equal(settle({ bytesPerMs: 500, roundTripMs: 60 }).requests, 1)
-  equal(settle({ batchBytes: 1_000_000 }).requests, 1)
+  equal(settle({ bytesPerMs: 500, roundTripMs: 60, batchBytes: 1_000_000 }).requests, 1)
+  equal(settle({ batchBytes: 20_000_000 }).requests, 1)
 })

@@ -1,5 +1,5 @@
 /** Sizes a link's backfill from the measured rate and round-trip time. Pure; owned by the backfill. */
-import { fitToBatches, responseTargetMs } from './fetch-window.ts'
+import { BATCHES_PER_RESPONSE_MIN, fitToBatches, responseTargetMs } from './fetch-window.ts'
 
 /** The source's send buffer limits each connection, so the window is spread over many. */
 const CONNECTIONS_MAX = 32
@@ -12,10 +12,10 @@ const BYTES_PER_CONNECTION = 512 * 1024
  */
 const BYTES_PER_ROUND_TRIP = 48 * 1024
 const INITIAL_BYTES = 256 * 1024
-/** Consecutive ranges overlap by about two batches, so shorter ranges would waste too much of the line. */
-const RANGE_BATCHES_MIN = 20
-/** The window grows to hold ranges up to this size. Larger ones would delay visible progress for too long. */
-const GROWN_RANGE_BYTES_MAX = 4 * 1024 * 1024
+/** Consecutive ranges overlap by about one batch, so shorter ranges waste more of the line. */
+const RANGE_BATCHES = 20
+/** Above this size a range holds fewer batches, so that the budget still covers several connections. */
+const RANGE_BYTES = 4 * 1024 * 1024
 /** Requests leave at this multiple of the measured rate. Sent together, they would also finish together. */
 const PACING_GAIN = 2
 
@@ -57,10 +57,12 @@ export class BackfillWindow {
   }
 
   shareOf(partitions: number, batchBytes: number): BackfillShare {
-    const rangeBytes = RANGE_BATCHES_MIN * batchBytes
+    const rangeBytes = Math.max(
+      BATCHES_PER_RESPONSE_MIN * batchBytes,
+      Math.min(RANGE_BATCHES * batchBytes, RANGE_BYTES),
+    )
     const forWindow = this.#bytes / Math.max(BYTES_PER_CONNECTION, rangeBytes)
-    const forRate =
-      rangeBytes > GROWN_RANGE_BYTES_MAX ? 1 : Math.min(this.#connectionsForRate, this.#bytesMax / rangeBytes)
+    const forRate = Math.min(this.#connectionsForRate, this.#bytesMax / rangeBytes)
     const requests = Math.max(1, Math.floor(Math.min(Math.max(forWindow, forRate), this.connections) / partitions))
     const bytes = Math.max(this.#bytes / partitions / requests, requests > 1 ? rangeBytes : 0)
     return { requests, bytes: Math.min(fitToBatches(bytes, batchBytes), this.#bytesMax) }

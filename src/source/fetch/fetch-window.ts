@@ -7,7 +7,7 @@ const SHARE_BYTES_MIN = 1024 * 1024
 
 /** Even on the thinnest line, smaller responses would be mostly overhead. */
 const THIN_LINE_BYTES_MIN = 8 * 1024
-const BATCHES_PER_RESPONSE_MIN = 8
+export const BATCHES_PER_RESPONSE_MIN = 8
 
 /** How long a response should take: long enough to amortize the round trip, short enough to let partitions take turns. */
 export const responseTargetMs = (roundTripMs: number): number => Math.max(1000, 8 * roundTripMs)

@@ -8,6 +8,9 @@ import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { ReadAhead, type ReadAheadPorts } from './read-ahead.ts'
 
+/** Almost nine regular batches, so that a range often starts inside the batch that the previous one truncated. */
+const RANGE_BYTES = 18_800
+
 function world(seed: number, { isRegular = false, failureRate = 0 }) {
   const random = seededRandom(seed)
   const below = (bound: number) => Math.floor(random() * bound)
@@ -26,15 +29,17 @@ function world(seed: number, { isRegular = false, failureRate = 0 }) {
   })
   const log = Buffer.concat(batches.map(({ bytes }) => bytes))
   const budget = new ByteBudget(300_000)
-  const seen = { position: 0, bases: [] as number[], fetchedBytes: 0, inFlight: 0, inFlightMax: 0 }
+  const seen = { position: 0, bases: [] as number[], fetchedBytes: 0, inFlight: 0, inFlightMax: 0, shortfalls: 0 }
   const ports: ReadAheadPorts = {
     position: () => seen.position,
-    share: () => (isRegular ? { requests: 4, bytes: 70_000 } : { requests: 1 + below(12), bytes: 1 + below(90_000) }),
+    share: () =>
+      isRegular ? { requests: 4, bytes: RANGE_BYTES } : { requests: 1 + below(12), bytes: 1 + below(90_000) },
     reserve: bytes => budget.acquire(bytes),
     async fetch(fetchOffset, bytes) {
       seen.inFlightMax = Math.max(seen.inFlightMax, ++seen.inFlight)
       for (let ticks = below(5); ticks >= 0; ticks--) await tick()
       seen.inFlight--
+      if (bytes < RANGE_BYTES) seen.shortfalls++
       const first = batches.find(batch => batch.end > fetchOffset)
       if (!first || random() < failureRate) return undefined
       const records = Buffer.from(log.subarray(first.at, first.at + Math.max(bytes, first.bytes.length)))
@@ -74,7 +79,9 @@ test('every batch is delivered once and in order, despite gaps, wrong estimates 
 
 test('a regular log is read with several fetches in flight and little overlap', async () => {
   const { batches, seen, run } = world(1, { isRegular: true })
-  await run()
+  ok(await run())
   equal(seen.inFlightMax, 4)
-  ok(seen.fetchedBytes < 1.1 * (batches[seen.bases.length]?.at ?? 0))
+  ok(seen.fetchedBytes < 1.16 * (batches[seen.bases.length]?.at ?? 0))
+  equal(seen.shortfalls, 0)
+  ok(seen.bases.length > 850)
 })

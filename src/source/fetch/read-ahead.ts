@@ -18,6 +18,8 @@ export interface Backlog {
   readonly highWatermark: number
   readonly bytesPerOffset: number
   readonly batchBytes: number
+  /** The batch that the byte limit truncated, if its header arrived. */
+  readonly truncated?: { readonly baseOffset: number; readonly lastOffset: number } | undefined
 }
 
 export interface FetchedRange {
@@ -59,7 +61,9 @@ export function backlogOf({ records, highWatermark }: FetchedBatches): Backlog |
     endOffset = Math.max(endOffset, cursor.lastOffset + 1)
     batchBytes = Math.max(batchBytes, cursor.sizeBytes)
   }
-  return { highWatermark, bytesPerOffset: bytes / (endOffset - baseOffset), batchBytes }
+  const isTruncated = cursor.moveTo(records, bytes) === 'partial'
+  const truncated = isTruncated ? { baseOffset: cursor.baseOffset, lastOffset: cursor.lastOffset } : undefined
+  return { highWatermark, bytesPerOffset: bytes / (endOffset - baseOffset), batchBytes, truncated }
 }
 
 /** One turn of one partition. */
@@ -96,8 +100,8 @@ export class ReadAhead {
     const share = this.#ports.share(batchBytes)
     while (share && this.#ranges.length < share.requests) {
       const last = this.#ranges.at(-1)
-      // A response starts with the whole batch that holds its offset, and may end with a partial one.
-      const stride = last ? Math.floor((last.bytes * (1 - this.#overlap) - 2 * batchBytes) / bytesPerOffset) : 0
+      // A response starts with the whole batch that holds its offset, which is up to one batch early.
+      const stride = last ? Math.floor((last.bytes * (1 - this.#overlap) - batchBytes) / bytesPerOffset) : 0
       const offset = Math.max(this.#ports.position(), last ? last.offset + stride : 0)
       if ((last && stride < 1) || !isLarge(this.#backlog, offset)) return
       const { bytes } = share
@@ -106,11 +110,18 @@ export class ReadAhead {
     }
   }
 
+  /** True if a fetch at `offset` skips nothing: it starts at or before the next batch that the sink wants. */
+  #reaches(offset: number): boolean {
+    const position = this.#ports.position()
+    const { truncated } = this.#backlog
+    return offset <= (truncated?.baseOffset === position ? truncated.lastOffset : position)
+  }
+
   /** Runs under the finished range's reservation. A new one could wait for ever behind the ranges that follow. */
   async #fillUpTo(offset: number, bytesMax: number): Promise<boolean> {
-    const isShort = this.#ports.position() < offset
-    this.#overlap = Math.min(OVERLAP_MAX, Math.max(OVERLAP_MIN, this.#overlap * (isShort ? 2 : 0.98)))
-    for (let position = this.#ports.position(); position < offset; position = this.#ports.position()) {
+    this.#overlap = Math.min(OVERLAP_MAX, Math.max(OVERLAP_MIN, this.#overlap * (this.#reaches(offset) ? 0.98 : 2)))
+    while (!this.#reaches(offset)) {
+      const position = this.#ports.position()
       const { bytesPerOffset, batchBytes } = this.#backlog
       const bytes = Math.min(bytesMax, Math.ceil((offset - position) * bytesPerOffset * 1.5) + 2 * batchBytes)
       if (!(await this.#deliver(await this.#ports.fetch(position, bytes)))) return false
@@ -124,10 +135,11 @@ export class ReadAhead {
       const { records, fetchOffset } = range.batches
       const position = this.#ports.position()
       const backlog = backlogOf(range.batches)
-      // A range that starts above the position would look like an offset gap, and skip records.
-      if (!backlog || fetchOffset > position) return false
-      this.#backlog = backlog
       const cursor = new BatchCursor()
+      cursor.moveTo(records, 0)
+      // A range that starts above the position would look like an offset gap, and skip records.
+      if (!backlog || Math.min(fetchOffset, cursor.baseOffset) > position) return false
+      this.#backlog = backlog
       let start = 0
       while (cursor.moveTo(records, start) === 'whole' && cursor.lastOffset < position) start += cursor.sizeBytes
       if (cursor.moveTo(records, start) !== 'whole') return fetchOffset < position
