@@ -239,6 +239,13 @@ test('deleting several links reports each and exits with 3 when one fails', asyn
   match(result.out, /Deleted cluster link "b"\./)
 })
 
+test('deleting a link with stranded records says so before it asks', async () => {
+  const engine = new FakeEngine()
+  engine.links = [{ ...fakeLink('west', ZERO_UUID), strandedMirrors: 1 }]
+  const { asked } = await lockstep(engine, ['link', 'delete', 'west'], 'n')
+  match(asked.join(), /Records of 1 topic are still stranded at the source\. Are you sure/)
+})
+
 test('--version and --help exit with 0', async () => {
   deepStrictEqual((await lockstep(new FakeEngine(), ['--version'])).out, '1.2.3\n')
   strictEqual((await lockstep(new FakeEngine(), ['mirror', '--help'])).code, 0)

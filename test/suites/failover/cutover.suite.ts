@@ -155,6 +155,8 @@ test('a promote warns of a recent write, and later writes are reported as strand
       { intervalMs: 300 },
     )
     match(await cli(node, 'mirror describe clicks'), /900 records stranded at the source.*Partition 0: 10 to 909/s)
+    const { stderr } = await lockstep(node, ['link', 'delete', 'west', '--fail-over-mirrors', '--dry-run'])
+    match(stderr, /Records of .*clicks.* are stranded at the source/)
   })
 })
 
