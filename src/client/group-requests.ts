@@ -15,6 +15,8 @@ import type { Connection, SharedApi } from './shared-requests.ts'
 /** The first versions that take many groups. */
 const BATCHED_FIND_COORDINATOR = 4
 const BATCHED_OFFSET_FETCH = 8
+/** Share partitions need version 6. */
+const FIND_COORDINATOR = { min: 0, max: 6 }
 /** These versions can return all topics of a group, by name. */
 const OFFSET_FETCH = { min: 2, max: 9 }
 /** These versions report an unknown group, or one of another protocol, as Dead. */
@@ -28,17 +30,23 @@ const byGroupId = <Group extends { readonly groupId: string }>(groups: readonly 
 
 export type Coordinators = Map<string, { readonly errorCode: number; readonly nodeId: number }>
 
+/** The keys are group ids, unless `keyType` selects transactional ids (1) or share partitions (2). */
 export async function findCoordinators(
   connection: Connection,
-  groupIds: readonly string[],
-  signal?: AbortSignal,
+  keys: readonly string[],
+  { keyType = 0, signal }: { readonly keyType?: number; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<Coordinators> {
-  const version = connection.versionFor(FindCoordinatorApi.key, { min: 0, max: 5 })
+  const version = connection.versionFor(FindCoordinatorApi.key, FIND_COORDINATOR)
   if (version !== undefined && version < BATCHED_FIND_COORDINATOR) {
-    const find = async (key: string) => [key, (await connection.send(FindCoordinatorApi, { key })).response] as const
-    return new Map(await abortable(Promise.all(groupIds.map(find)), signal))
+    const find = async (key: string) =>
+      [key, (await connection.send(FindCoordinatorApi, { key, keyType })).response] as const
+    return new Map(await abortable(Promise.all(keys.map(find)), signal))
   }
-  const { response } = await connection.send(FindCoordinatorApi, { coordinatorKeys: groupIds }, { version, signal })
+  const { response } = await connection.send(
+    FindCoordinatorApi,
+    { coordinatorKeys: keys, keyType },
+    { version, signal },
+  )
   return new Map(response.coordinators.map(entry => [entry.key, entry]))
 }
 

@@ -39,7 +39,7 @@ export class SourceGroups {
       return (await Promise.all(brokers.map(async ({ id }) => listGroups(await connections.to(id), id)))).flat()
     })
     this.#findCoordinators = mergingNames((ids, signal) =>
-      pool.sendToAny(to => findCoordinators(to, ids, signal), signal),
+      pool.sendToAny(to => findCoordinators(to, ids, { signal }), signal),
     )
     this.#committed = perBroker(connections, offsetFetch)
     this.#shareStarts = perBroker(connections, describeShareGroupOffsets)

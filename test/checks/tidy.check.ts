@@ -14,7 +14,7 @@ const LAYERS: Record<string, readonly string[]> = {
   client: ['core', 'protocol', 'network'],
   log: ['core', 'protocol'],
   metadata: ['core', 'protocol'],
-  replica: ['core', 'protocol', 'log', 'network', 'metadata'],
+  replica: ['core', 'protocol', 'log', 'network', 'client', 'metadata'],
   controller: ['core', 'protocol', 'log', 'network', 'metadata'],
   coordinator: ['core', 'protocol', 'replica', 'metadata'],
   broker: ['core', 'protocol', 'network', 'log', 'metadata', 'replica', 'controller', 'coordinator'],

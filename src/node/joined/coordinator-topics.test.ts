@@ -24,7 +24,8 @@ async function askedBroker(t: TestContext, errorCode: number) {
   const asked: FindCoordinatorRequest[] = []
   broker.commands.set(10, ({ body, apiVersion }) => {
     const request = FindCoordinatorRequest.decode(body, apiVersion)
-    asked.push(request)
+    // Kafka rejects a share partition key below version 6.
+    if (request.keyType !== 2 || apiVersion >= 6) asked.push(request)
     const found = { nodeId: -1, host: '', port: -1, errorCode, errorMessage: null }
     const coordinators = request.coordinatorKeys.map(key => ({ key, ...found }))
     return FindCoordinatorResponse.encode({ throttleTimeMs: 0, coordinators }, apiVersion)

@@ -3,6 +3,7 @@
  * number of its partitions from their own files when they start; with any other number they and we would look for groups in
  * different places. The coordinators of a joined node get their controller from here.
  */
+import { findCoordinators } from '../../client/group-requests.ts'
 import type { Logger } from '../../core/logger.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import type { CreatedTopic, NewTopic } from '../../metadata/controller-port.ts'
@@ -10,7 +11,6 @@ import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import { isRefusal, missingRight, type NeededRight } from '../../metadata/missing-right.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { FindCoordinatorApi } from '../../protocol/messages/10-find-coordinator.ts'
 import type { BrokerConnections } from '../../replica/broker-connections.ts'
 import type { CoordinatorsController } from '../coordinators.ts'
 
@@ -22,7 +22,6 @@ interface Wanted {
 }
 
 const ASKED = '__lockstep'
-const BATCHED_VERSION = 4
 
 const wantedFor: ReadonlyMap<string, Wanted> = new Map([
   ['__consumer_offsets', { keyType: 0, key: ASKED, right: { operation: 'DESCRIBE', resource: 'GROUP', name: ASKED } }],
@@ -65,12 +64,8 @@ export function controllerOfCoordinators(of: {
     let problem = 'no Kafka broker is available'
     for (const { id } of javaBrokers(controller.image).filter(isActiveBroker)) {
       try {
-        const connection = await connections.to(id)
-        const version = connection.versionFor(FindCoordinatorApi.key) ?? 0
-        const keys = version < BATCHED_VERSION ? { key } : { coordinatorKeys: [key] }
-        const { response } = await connection.send(FindCoordinatorApi, { keyType, ...keys }, { version })
-        const codes = [response.errorCode, ...response.coordinators.map(({ errorCode }) => errorCode)]
-        if (!codes.some(isRefusal)) return undefined
+        const found = await findCoordinators(await connections.to(id), [key], { keyType })
+        if (![...found.values()].some(({ errorCode }) => isRefusal(errorCode))) return undefined
         problem = missingRight(right)
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error

@@ -1,6 +1,8 @@
 /** The kill switch's connection to the Kafka brokers of a joined cluster, as an ordinary admin client. */
+
 import { BrokerClient } from '../../client/broker-client.ts'
-import { BrokerError } from '../../client/broker-error.ts'
+import { BrokerError, checked } from '../../client/broker-error.ts'
+import { findCoordinators } from '../../client/group-requests.ts'
 import { sleep, systemClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { connectionSettings } from '../../link/config/connection-settings.ts'
@@ -84,6 +86,12 @@ export class HostCluster {
     } catch (error) {
       throw sourceErrorOf(error)
     }
+  }
+
+  coordinatorOf(groupId: string): Promise<number> {
+    const found = this.#pool.sendToAny(connection => findCoordinators(connection, [groupId]))
+    const nodeId = found.then(coordinators => checked('FindCoordinator', coordinators.get(groupId)).nodeId)
+    return checkCall(nodeId, 'find the group coordinator')
   }
 
   /** Fresh metadata of the named topics, or of all topics that the principal may describe. */

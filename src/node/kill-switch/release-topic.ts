@@ -7,7 +7,6 @@ import type { DesiredState } from '../../link/state/desired-state.ts'
 import type { AclEntry } from '../../metadata/acl.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { OffsetCommitApi } from '../../protocol/messages/08-offset-commit.ts'
-import { FindCoordinatorApi } from '../../protocol/messages/10-find-coordinator.ts'
 import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
 import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
 import { AlterPartitionReassignmentsApi } from '../../protocol/messages/45-alter-partition-reassignments.ts'
@@ -113,12 +112,8 @@ async function commitOffsets(
     committedMetadata: '',
   }))
   const request = { groupId, memberId: '', topics: [{ name: topic.name, topicId: topic.topicId, partitions }] }
-  const { coordinators } = await cluster.send('any', FindCoordinatorApi, { coordinatorKeys: [groupId] })
-  for (const coordinator of coordinators) {
-    checkResult(coordinator, 'find the group coordinator')
-    const { topics } = await cluster.send(coordinator.nodeId, OffsetCommitApi, request)
-    for (const result of topics.flatMap(committed => committed.partitions)) checkResult(result, 'commit offsets')
-  }
+  const { topics } = await cluster.send(await cluster.coordinatorOf(groupId), OffsetCommitApi, request)
+  for (const result of topics.flatMap(committed => committed.partitions)) checkResult(result, 'commit offsets')
 }
 
 async function deleteAcl(cluster: HostCluster, acl: AclEntry): Promise<void> {

@@ -43,7 +43,7 @@ export function answerFollower(served: Served): LeaderConnection {
     },
     async send(api, request, options = {}) {
       assertOpen()
-      const version = options.version ?? 0
+      const version = options.version ?? VERSION[api.request.apiKey] ?? 0
       const bytes = Buffer.concat(api.request.encodeChunks(request, version))
       const answer = await Promise.race([
         answered(served, { apiKey: api.request.apiKey, bytes, version }, closing.signal),

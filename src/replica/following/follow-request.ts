@@ -1,10 +1,10 @@
 /** What a follower asks its leader: Fetch of many partitions, and ListOffsets where a fetch was out of range; the fetcher of a leader uses it. */
-import { offsetFromWire } from '../../core/offset.ts'
+import { BrokerError } from '../../client/broker-error.ts'
+import { listOffsets } from '../../client/partition-requests.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { FetchApi, type FetchRequestInput, type FetchResponse } from '../../protocol/messages/01-fetch.ts'
-import { ListOffsetsApi } from '../../protocol/messages/02-list-offsets.ts'
 import { offsetSpec } from '../find-offset.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import type { FollowedPartition, FollowPosition } from './followed-partition.ts'
@@ -38,8 +38,6 @@ export type PartitionAnswer = FetchResponse['responses'][number]['partitions'][n
 /** Topics have ids, and the epoch of the last batch is told. */
 const FETCH_VERSIONS = { min: 13, max: 18 }
 const BROKER_EPOCH_VERSION = 15
-/** The first with leader epochs. */
-const LIST_OFFSETS_VERSIONS = { min: 4, max: 11 }
 const WITHOUT_SESSION = { sessionId: 0, sessionEpoch: -1 }
 /** Beside the time that the request itself may wait. */
 const TIMEOUT_MS = 30_000
@@ -73,28 +71,22 @@ export async function fetchFrom(
 export async function leaderOffset(
   connection: LeaderConnection,
   { partition, from }: AskedPartition,
-  ask: { readonly which: 'earliest' | 'latest'; readonly brokerId: number; readonly signal: AbortSignal },
+  { which, brokerId }: { readonly which: 'earliest' | 'latest'; readonly brokerId: number },
 ): Promise<number> {
-  const { topic, index, name } = partition
-  const version = connection.versionFor(ListOffsetsApi.request.apiKey, LIST_OFFSETS_VERSIONS)
-  if (version === undefined)
-    throw new ConnectionError('unsupported-version', 'the leader does not support ListOffsets version 4')
-  const asked = { partitionIndex: index, currentLeaderEpoch: from.leaderEpoch, timestamp: offsetSpec[ask.which] }
-  const { response } = await connection.send(
-    ListOffsetsApi,
-    {
-      replicaId: ask.brokerId,
-      isolationLevel: 0,
-      topics: [{ name: topic, partitions: [asked] }],
-      timeoutMs: TIMEOUT_MS,
-    },
-    { version, timeoutMs: TIMEOUT_MS, signal: ask.signal },
-  )
-  const answer = response.topics[0]?.partitions[0]
-  if (!answer) throw new ConnectionError('protocol', `the leader's ListOffsets response omits ${name}`)
-  if (answer.errorCode !== ErrorCode.NONE)
-    throw new PartitionUnavailable(answer.errorCode, `${name}: the leader returned ${errorName(answer.errorCode)}`)
-  return offsetFromWire(answer.offset)
+  const { topic, index } = partition
+  const lookup = {
+    topic,
+    partition: index,
+    leaderEpoch: from.leaderEpoch,
+    timestamp: offsetSpec[which],
+    replicaId: brokerId,
+  }
+  try {
+    return (await listOffsets.send(connection, [lookup]))(lookup)
+  } catch (error) {
+    // The fetcher would take any other error for a disk failure.
+    throw error instanceof BrokerError ? new PartitionUnavailable(error.errorCode, error.message) : error
+  }
 }
 
 function fetchRequest(

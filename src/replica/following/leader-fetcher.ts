@@ -128,7 +128,7 @@ export class LeaderFetcher {
     const { brokerId } = this.#o.identity()
     try {
       const bytes = await takeAnswer(asked, answer, {
-        offset: (one, which) => leaderOffset(connection, one, { which, brokerId, signal }),
+        offset: (one, which) => leaderOffset(connection, one, { which, brokerId }),
       })
       if (partition.tellProblem(undefined))
         this.#logger.info('replication of a partition has resumed', { partition: partition.name })
