@@ -1,5 +1,7 @@
 /** The partitions of a mirror: ends at source and mirror, lag, rate, and where each stopped. Part of the view of a mirror. */
+
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { type BytesSample, partitionRate } from '../live/partition-rates.ts'
 import { Grid } from '../parts/grid.tsx'
 import type { GridColumn } from '../parts/grid-column.ts'
 import { Moment } from '../parts/moment.tsx'
@@ -15,9 +17,7 @@ interface Row extends Lag {
 
 interface PartitionsProps {
   readonly mirror: MirrorData
-  /** The look before; what was copied since is the rate. */
-  readonly before: MirrorData | undefined
-  readonly elapsedMs: number
+  readonly samples: readonly BytesSample[]
 }
 
 const figure = (head: string, show: (row: Row) => string, isExtra = false): GridColumn<Row> => ({
@@ -67,16 +67,14 @@ const STOPPED: readonly GridColumn<Row>[] = [
   },
 ]
 
-export function MirrorPartitions({ mirror, before, elapsedMs }: PartitionsProps) {
-  const rows = mirror.mirror_lags.map((lag): Row => {
-    const earlier = before?.mirror_lags.find(({ partition }) => partition === lag.partition)
-    const bytes = earlier && lag.mirrored_bytes - earlier.mirrored_bytes
-    return {
+export function MirrorPartitions({ mirror, samples }: PartitionsProps) {
+  const rows = mirror.mirror_lags.map(
+    (lag): Row => ({
       ...lag,
-      rate: bytes === undefined || bytes < 0 || elapsedMs <= 0 ? null : (bytes * 1000) / elapsedMs,
+      rate: partitionRate(samples, lag.partition),
       stop: mirror.stop_points.find(({ partition }) => partition === lag.partition),
-    }
-  })
+    }),
+  )
   return (
     <section class="stack tight" aria-label="Partitions">
       <h2>Partitions</h2>

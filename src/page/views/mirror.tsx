@@ -1,4 +1,5 @@
 /** One mirror: how far behind each partition is, how that went lately, what has happened to it, why it is (not) mirrored, and whether it is equal to its source. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
@@ -7,6 +8,7 @@ import { ApiError, call } from '../api/api-client.ts'
 import { mirrorPath } from '../api/paths.ts'
 import { watchEvents } from '../live/cluster-state.ts'
 import { lagOf, rowOf } from '../live/mirror-rows.ts'
+import { type BytesSample, withSample } from '../live/partition-rates.ts'
 import { linkHref } from '../live/problems.ts'
 import { CatchUpBar } from '../parts/catch-up.tsx'
 import { Chart } from '../parts/chart.tsx'
@@ -26,10 +28,7 @@ const PERIOD_MS = 2000
 
 interface Seen {
   readonly mirror: MirrorData
-  readonly timeMs: number
-  /** The look before, for the rates of partitions. */
-  readonly before: MirrorData | undefined
-  readonly elapsedMs: number
+  readonly samples: readonly BytesSample[]
 }
 
 export function MirrorView({ link, topic }: { readonly link: string; readonly topic: string }) {
@@ -102,7 +101,7 @@ function Since({ mirror }: { readonly mirror: MirrorData }) {
 }
 
 function Figures({ seen, link }: { readonly seen: Seen; readonly link: string }) {
-  const { mirror, before, elapsedMs } = seen
+  const { mirror, samples } = seen
   const topic = mirror.mirror_topic_name
   return (
     <>
@@ -114,7 +113,7 @@ function Figures({ seen, link }: { readonly seen: Seen; readonly link: string })
         </div>
       ) : null}
       <Charts mirror={mirror} />
-      <MirrorPartitions mirror={mirror} before={before} elapsedMs={elapsedMs} />
+      <MirrorPartitions mirror={mirror} samples={samples} />
       <div class="halves">
         <MirrorHistory link={link} topic={topic} version={`${mirror.mirror_status} ${mirror.state_time_ms}`} />
         <div class="stack">
@@ -127,8 +126,8 @@ function Figures({ seen, link }: { readonly seen: Seen; readonly link: string })
 }
 
 function seenWith(known: Seen | undefined, mirror: MirrorData): Seen {
-  const timeMs = Date.now()
-  return { mirror, timeMs, before: known?.mirror, elapsedMs: known ? timeMs - known.timeMs : 0 }
+  const bytes = new Map(mirror.mirror_lags.map(lag => [lag.partition, lag.mirrored_bytes]))
+  return { mirror, samples: withSample(known?.samples ?? [], { timeMs: performance.now(), bytes }) }
 }
 
 function toneOfReason({ mirror_topic_error: error, mirror_status: status }: MirrorData): 'bad' | 'warn' | 'calm' {
