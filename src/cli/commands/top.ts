@@ -137,13 +137,16 @@ interface ScreenStart {
   readonly end: () => void
 }
 
+/** A backfill delivers its records in bursts, so the rate of one interval would jump between 0 and too much. */
+const RATE_WINDOW_MS = 10_000
+
 /** The picture on the screen and what it is made of. */
 class Screen {
   readonly #context: CommandContext
   readonly #start: ScreenStart
   #view: TopView
   #now: Sample
-  #before: Sample | undefined
+  #earlier: Sample[] = []
   #trouble: string | undefined
 
   constructor(context: CommandContext, start: ScreenStart) {
@@ -165,7 +168,7 @@ class Screen {
     try {
       const sample = await sampleOf(this.#context, this.#start.watch)
       if (!this.#view.paused) {
-        this.#before = this.#now
+        this.#earlier = [...this.#earlier.filter(({ timeMs }) => sample.timeMs - timeMs <= RATE_WINDOW_MS), this.#now]
         this.#now = sample
       }
       this.#trouble = undefined
@@ -184,7 +187,7 @@ class Screen {
 
   #picture(): Picture {
     const { subject } = this.#start
-    const rows = topRows(this.#now, this.#before, this.#view.byPartition)
+    const rows = topRows(this.#now, this.#earlier[0], this.#view.byPartition)
     return { rows, view: this.#view, subject, time: clock(), trouble: this.#trouble }
   }
 
