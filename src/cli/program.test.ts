@@ -241,9 +241,13 @@ test('deleting several links reports each and exits with 3 when one fails', asyn
 
 test('deleting a link with stranded records says so before it asks', async () => {
   const engine = new FakeEngine()
-  engine.links = [{ ...fakeLink('west', ZERO_UUID), strandedMirrors: 1 }]
-  const { asked } = await lockstep(engine, ['link', 'delete', 'west'], 'n')
-  match(asked.join(), /Records of 1 topic are still stranded at the source\. Are you sure/)
+  engine.links = [fakeLink('west', ZERO_UUID)]
+  const warnings = ['Records of clicks are stranded at the source.']
+  engine.deleteLink = async (_name, { force }) => ({ failedOver: force ? ['orders'] : [], warnings })
+  for (const flags of [[], ['--fail-over-mirrors']]) {
+    const { asked } = await lockstep(engine, ['link', 'delete', 'west', ...flags], 'n')
+    match(asked.join(), /Records of clicks are stranded at the source\. Are you sure/)
+  }
 })
 
 test('--version and --help exit with 0', async () => {

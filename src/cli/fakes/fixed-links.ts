@@ -118,7 +118,7 @@ export const FIXED_LINKS: Readonly<Record<string, unknown>> = {
   },
   'GET /links/west': link('west'),
   'DELETE /links/west': {
-    warnings: ['The history of 1 mirror topic(s) is deleted. The topics are kept.'],
+    warnings: ["The history of 1 mirror topic(s) of link 'west' is deleted. The topics are kept."],
     failed_over: [],
   },
   'DELETE /links/west?force=true': { warnings: [], failed_over: ['orders', 'payments'] },

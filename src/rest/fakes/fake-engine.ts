@@ -107,7 +107,7 @@ export class FakeEngine implements LinkEngine {
 
   async deleteLink(name: string, options: { force: boolean; validateOnly: boolean }) {
     this.#record('deleteLink', name, options)
-    return { failedOver: options.force ? ['orders'] : [], warnings: [] }
+    return { failedOver: options.force ? ['orders'] : [], warnings: [] as string[] }
   }
 
   async createMirror(link: string, request: CreateMirrorRequest) {

@@ -74,21 +74,15 @@ async function question(context: CommandContext, names: readonly string[], optio
 }
 
 async function lossesOf(context: CommandContext, name: string, dry: LinkReport): Promise<string[]> {
+  const warnings = dry.warnings ?? []
   const failedOver = new Set(dry.failed_over ?? [])
-  if (failedOver.size === 0) {
-    const { topic_names: topics, stranded_mirror_count: stranded } = await context.admin.describeLink(name)
-    if (topics.length === 0) return []
-    return [
-      `The history of ${counted(topics.length, 'mirror topic')} of link "${name}" will be deleted. The topics are kept.`,
-      ...(stranded > 0 ? [`Records of ${counted(stranded, 'topic')} are still stranded at the source.`] : []),
-    ]
-  }
+  if (failedOver.size === 0) return warnings
   const data = await context.admin.listMirrors(name)
   const lags = data.filter(mirror => failedOver.has(mirror.mirror_topic_name)).flatMap(mirror => mirror.mirror_lags)
   const missing = lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   return [
-    `${counted(failedOver.size, 'mirror topic')} of link "${name}" will be failed over:`,
-    `mirroring stops permanently and the topics become writable, without ${counted(missing, 'record')}`,
-    '(the last known lag).',
+    `${counted(failedOver.size, 'mirror topic')} of link "${name}" will be failed over, which stops mirroring permanently and allows writes.`,
+    `The last known lag is ${counted(missing, 'record')}.`,
+    ...warnings,
   ]
 }

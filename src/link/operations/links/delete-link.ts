@@ -29,7 +29,8 @@ export async function deleteLink(
   if (open.length > 0 && !options.force && link.deletingSinceMs === undefined)
     throw linkError('LINK_HAS_MIRRORS', { link: name, topics: open })
   const kept = context.desired.mirrorsOf(link.linkId).length
-  const warnings = kept > 0 ? [`The history of ${kept} mirror topic(s) is deleted. The topics are kept.`] : []
+  const warnings =
+    kept > 0 ? [`The history of ${kept} mirror topic(s) of link '${name}' is deleted. The topics are kept.`] : []
   const acls = context.desired.ownedAcls(link.linkId).length
   if (acls > 0) warnings.push(`${acls} ACL(s) that the link created are kept and no longer synced.`)
   const stranded = context.desired
