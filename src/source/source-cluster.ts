@@ -1,4 +1,5 @@
 /** A Kafka cluster as the source of links: implements the link ports over client connections; node/ hands the factory to the engine. */
+
 import { BrokerClient } from '../client/broker-client.ts'
 import { ByteBudget } from '../core/byte-budget.ts'
 import type { Clock } from '../core/clock.ts'
@@ -32,6 +33,7 @@ import { BrokerPool, type BrokerPoolOptions } from './broker-pool.ts'
 import { FetchThrottle } from './fetch/fetch-throttle.ts'
 import { KafkaSourceFetcher } from './fetch/source-fetcher.ts'
 import type { ObservedRequest } from './observed-request.ts'
+import { FIRST_SCAN_BYTES, nextScanBytes } from './scan-size.ts'
 import type { LinkAccess } from './security/link-access.ts'
 import { SourceGroups } from './source-groups.ts'
 import { type BatchRange, type EpochQuery, type OffsetQuery, SourcePartitions } from './source-partitions.ts'
@@ -79,6 +81,8 @@ class KafkaSourceCluster implements SourceCluster {
   readonly #fetcher: KafkaSourceFetcher
   readonly #bounded: ApiTimeout
   readonly #throttle: FetchThrottle
+  readonly #clock: Clock
+  #scanBytes = FIRST_SCAN_BYTES
 
   constructor(settings: SourceConnectionSettings, options: ClusterOptions) {
     const { nodeBudget, ...given } = options
@@ -93,6 +97,7 @@ class KafkaSourceCluster implements SourceCluster {
     const acquire = budgetOf(settings, nodeBudget)
     const shared = { settings, pool, leaders, fetchMetadata, acquire, clock, random, logger }
     this.#settings = settings
+    this.#clock = clock
     this.#pool = pool
     this.#leaders = leaders
     this.#topics = new SourceTopics(pool)
@@ -140,10 +145,12 @@ class KafkaSourceCluster implements SourceCluster {
     const { signal, takesTurns = false } = range
     if (takesTurns) await this.#throttle.turn(signal ?? this.#pool.signal)
     signal?.throwIfAborted()
-    const maxBytes = takesTurns ? this.#throttle.turnBytes(range.maxBytes) : range.maxBytes
+    const maxBytes = takesTurns ? this.#throttle.turnBytes(Math.min(range.maxBytes, this.#scanBytes)) : range.maxBytes
     const read = (stop: AbortSignal) =>
       this.#leaders.readBatches(topic, partition, { ...range, maxBytes, signal: stop })
+    const startMs = this.#clock.monotonicMs()
     const bytes = await this.#bounded.run(read, signal)
+    if (takesTurns) this.#scanBytes = nextScanBytes(bytes.length, this.#clock.monotonicMs() - startMs)
     this.#throttle.pay(bytes.length)
     return bytes
   }

@@ -14,6 +14,8 @@ export interface AuditedCopies extends BothCopies {
 }
 
 const chunkBytes = 1024 * 1024
+/** An upper bound. The source reads less on a slow line. */
+const sourceChunkBytes = 4 * 1024 * 1024
 /** How often a scan follows a source that grew and was compacted while it was read. */
 const extensionsMax = 32
 
@@ -78,7 +80,7 @@ export class LogScan {
   #source(from: number, to: number): AsyncGenerator<ReadBatch, undefined> {
     const { source, sourceTopic, partition, signal } = this.copies
     return this.#batches(Math.max(from, this.sourceStart), to, async offset => {
-      const range = { offset, maxBytes: chunkBytes, takesTurns: true, signal }
+      const range = { offset, maxBytes: sourceChunkBytes, takesTurns: true, signal }
       const bytes = await source.readBatches(sourceTopic, partition, range)
       this.sourceBytes += bytes.length
       return bytes

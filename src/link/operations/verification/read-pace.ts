@@ -1,6 +1,9 @@
 /** How fast a verification reads from the source, so that mirroring and other clients go on; one per verification. */
 import { type Clock, sleep } from '../../../core/clock.ts'
 
+const readBytesMin = 512 * 1024
+const readBytesMax = 4 * 1024 * 1024
+
 export class ReadPace {
   readonly #clock: Clock
   readonly #bytesPerSecond: number
@@ -9,6 +12,11 @@ export class ReadPace {
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock
     this.#bytesPerSecond = bytesPerSecond
+  }
+
+  /** An upper bound for one read of the source, which keeps a low rate limit smooth. */
+  get readBytes(): number {
+    return Math.min(readBytesMax, Math.max(readBytesMin, this.#bytesPerSecond))
   }
 
   /** Resolves when the next read may begin, or the signal is aborted; what was read is paid for afterwards. */

@@ -37,7 +37,7 @@ export interface PartitionVerdict {
   readonly isIncomplete: boolean
 }
 
-/** Read at a time from either end. */
+/** Read at a time from the mirror. */
 const chunkBytes = 512 * 1024
 
 /** What an end has: [start, end). */
@@ -172,7 +172,12 @@ class PartitionVerification {
     const read = async (offset: number): Promise<Buffer> => {
       await pace.turn(signal)
       const bytes = await source.ask((present, stop) =>
-        present.readBatches(sourceTopic, partition, { offset, maxBytes: chunkBytes, takesTurns: true, signal: stop }),
+        present.readBatches(sourceTopic, partition, {
+          offset,
+          maxBytes: pace.readBytes,
+          takesTurns: true,
+          signal: stop,
+        }),
       )
       pace.pay(bytes.length)
       return bytes
