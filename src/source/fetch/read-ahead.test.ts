@@ -8,10 +8,7 @@ import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { ReadAhead, type ReadAheadPorts } from './read-ahead.ts'
 
-/** Almost nine regular batches, so that a range often starts inside the batch that the previous one truncated. */
-const RANGE_BYTES = 18_800
-
-function world(seed: number, { isRegular = false, failureRate = 0 }) {
+function world(seed: number, { isRegular = false, failureRate = 0, rangeBytes = 70_000 }) {
   const random = seededRandom(seed)
   const below = (bound: number) => Math.floor(random() * bound)
   let [end, size, valueBytes] = [0, 0, 500]
@@ -33,13 +30,13 @@ function world(seed: number, { isRegular = false, failureRate = 0 }) {
   const ports: ReadAheadPorts = {
     position: () => seen.position,
     share: () =>
-      isRegular ? { requests: 4, bytes: RANGE_BYTES } : { requests: 1 + below(12), bytes: 1 + below(90_000) },
+      isRegular ? { requests: 4, bytes: rangeBytes } : { requests: 1 + below(12), bytes: 1 + below(90_000) },
     reserve: bytes => budget.acquire(bytes),
     async fetch(fetchOffset, bytes) {
       seen.inFlightMax = Math.max(seen.inFlightMax, ++seen.inFlight)
       for (let ticks = below(5); ticks >= 0; ticks--) await tick()
       seen.inFlight--
-      if (bytes < RANGE_BYTES) seen.shortfalls++
+      if (bytes < rangeBytes) seen.shortfalls++
       const first = batches.find(batch => batch.end > fetchOffset)
       if (!first || random() < failureRate) return undefined
       const records = Buffer.from(log.subarray(first.at, first.at + Math.max(bytes, first.bytes.length)))
@@ -79,6 +76,14 @@ test('every batch is delivered once and in order, despite gaps, wrong estimates 
 
 test('a regular log is read with several fetches in flight and little overlap', async () => {
   const { batches, seen, run } = world(1, { isRegular: true })
+  await run()
+  equal(seen.inFlightMax, 4)
+  ok(seen.fetchedBytes < 1.1 * (batches[seen.bases.length]?.at ?? 0))
+})
+
+test('a range may start inside the batch that the previous one truncated', async () => {
+  // A range holds almost nine batches.
+  const { batches, seen, run } = world(1, { isRegular: true, rangeBytes: 18_800 })
   ok(await run())
   equal(seen.inFlightMax, 4)
   ok(seen.fetchedBytes < 1.16 * (batches[seen.bases.length]?.at ?? 0))
