@@ -1,10 +1,10 @@
 /** The size of a scan's reads on model lines. Each read takes two round trips: Metadata and Fetch. */
 import { equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { FIRST_SCAN_BYTES, nextScanBytes } from './scan-size.ts'
+import { nextScanBytes, SCAN_BYTES_MIN } from './scan-size.ts'
 
 function settle(bytesPerMs: number, roundTripMs: number): number {
-  let bytes = FIRST_SCAN_BYTES
+  let bytes = SCAN_BYTES_MIN
   for (let read = 0; read < 5; read++) bytes = nextScanBytes(bytes, 2 * roundTripMs + bytes / bytesPerMs)
   return bytes
 }
@@ -15,6 +15,6 @@ test('reads grow on a fast line until they take about a second', () => {
 })
 
 test('reads stay small on a thin or very distant line', () => {
-  equal(settle(500, 60), FIRST_SCAN_BYTES)
-  equal(settle(12_500, 600), FIRST_SCAN_BYTES)
+  equal(settle(500, 60), SCAN_BYTES_MIN)
+  equal(settle(12_500, 600), SCAN_BYTES_MIN)
 })

@@ -33,7 +33,7 @@ import { BrokerPool, type BrokerPoolOptions } from './broker-pool.ts'
 import { FetchThrottle } from './fetch/fetch-throttle.ts'
 import { KafkaSourceFetcher } from './fetch/source-fetcher.ts'
 import type { ObservedRequest } from './observed-request.ts'
-import { FIRST_SCAN_BYTES, nextScanBytes } from './scan-size.ts'
+import { nextScanBytes, SCAN_BYTES_MIN } from './scan-size.ts'
 import type { LinkAccess } from './security/link-access.ts'
 import { SourceGroups } from './source-groups.ts'
 import { type BatchRange, type EpochQuery, type OffsetQuery, SourcePartitions } from './source-partitions.ts'
@@ -82,7 +82,7 @@ class KafkaSourceCluster implements SourceCluster {
   readonly #bounded: ApiTimeout
   readonly #throttle: FetchThrottle
   readonly #clock: Clock
-  #scanBytes = FIRST_SCAN_BYTES
+  #scanBytes = SCAN_BYTES_MIN
 
   constructor(settings: SourceConnectionSettings, options: ClusterOptions) {
     const { nodeBudget, ...given } = options

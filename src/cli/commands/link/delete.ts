@@ -74,15 +74,14 @@ async function question(context: CommandContext, names: readonly string[], optio
 }
 
 async function lossesOf(context: CommandContext, name: string, dry: LinkReport): Promise<string[]> {
-  const warnings = dry.warnings ?? []
   const failedOver = new Set(dry.failed_over ?? [])
-  if (failedOver.size === 0) return warnings
+  if (failedOver.size === 0) return dry.warnings
   const data = await context.admin.listMirrors(name)
   const lags = data.filter(mirror => failedOver.has(mirror.mirror_topic_name)).flatMap(mirror => mirror.mirror_lags)
   const missing = lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   return [
     `${counted(failedOver.size, 'mirror topic')} of link "${name}" will be failed over, which stops mirroring permanently and allows writes.`,
     `The last known lag is ${counted(missing, 'record')}.`,
-    ...warnings,
+    ...dry.warnings,
   ]
 }
