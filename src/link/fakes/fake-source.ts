@@ -1,5 +1,6 @@
 /** The source cluster in memory; its fetcher hands over what the topics hold whenever a test says so. */
 
+import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
@@ -143,8 +144,8 @@ export class FakeSource implements SourceClusterFactory {
         return { clusterId: this.clusterId, brokers: [] }
       },
       ...fakeSurvey(this, settings.bootstrapServers),
-      describeTopics: async names => {
-        if (this.metadataSilence) await this.metadataSilence
+      describeTopics: async (names, signal) => {
+        if (this.metadataSilence) await abortable(this.metadataSilence, signal)
         return this.#describe(names === 'all' ? this.#listed() : names)
       },
       describeTopicConfigs: async names => {

@@ -182,7 +182,7 @@ export class MirrorTopic {
     return {
       failed: (partition, failure) => this.#fail([partition], failure, signal),
       troubled: async trouble => {
-        const verdict = await this.#troubles.seen(trouble)
+        const verdict = await this.#troubles.seen(trouble, signal)
         if (verdict === undefined) return 'continue'
         if (trouble.kind === 'topic-id-changed') this.#o.incidents.count('topic_id_changed')
         // It concerns the topic: all its partitions end with one durable write.

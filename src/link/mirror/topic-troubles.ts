@@ -55,7 +55,10 @@ export class TopicTroubles {
   }
 
   /** A partition met the trouble. undefined = go on asking; else why the topic fails now. */
-  async seen(trouble: TopicTrouble): Promise<{ error: MirrorTopicError; reason: string } | undefined> {
+  async seen(
+    trouble: TopicTrouble,
+    signal: AbortSignal,
+  ): Promise<{ error: MirrorTopicError; reason: string } | undefined> {
     const { clock } = this.#o
     const known = this.#since.get(trouble.kind)
     const since = known ?? { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() }
@@ -69,7 +72,7 @@ export class TopicTroubles {
     }
     const lastedMs = clock.monotonicMs() - since.monotonicMs
     if (lastedMs < this.#o.retryTimeoutMs()) return undefined
-    if (!(await this.#isConfirmed(trouble.kind))) return undefined
+    if (!(await this.#isConfirmed(trouble.kind, signal))) return undefined
     const text =
       trouble.kind === 'topic-id-changed'
         ? `the source topic has id ${trouble.found} instead of ${trouble.expected}: it was deleted and recreated`
@@ -94,10 +97,10 @@ export class TopicTroubles {
   }
 
   /** Believed only when a listing of its own shows it too. */
-  async #isConfirmed(kind: TopicTrouble['kind']): Promise<boolean> {
+  async #isConfirmed(kind: TopicTrouble['kind'], signal: AbortSignal): Promise<boolean> {
     if (kind !== 'topic-missing' && kind !== 'partition-missing') return true
     try {
-      const [found] = await this.#o.source.describeTopics([this.#o.record.sourceTopic])
+      const [found] = await this.#o.source.describeTopics([this.#o.record.sourceTopic], signal)
       return kind === 'topic-missing' ? found === undefined : (found?.partitions.length ?? 0) < this.#o.partitions()
     } catch {
       return false

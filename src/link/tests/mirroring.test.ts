@@ -202,6 +202,17 @@ test('a missing source topic is believed only after a second listing', async () 
   await world.engine.stop()
 })
 
+test('a failover does not wait for the second listing of a missing source topic', async () => {
+  const world = await worldWithMirror({ 'cluster.link.retry.timeout.ms': '0' })
+  world.source.metadataSilence = new Promise(() => {})
+  world.source.slowStops.set('orders-0', world.source.trouble({ kind: 'topic-missing', message: 'no such topic' }))
+  await world.settle()
+  void world.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+  await world.settle()
+  equal(world.engine.describeMirror('west', 'orders').status, 'STOPPED')
+  await world.engine.stop()
+})
+
 test('clients may not write a mirror, and before the replay nobody knows', async () => {
   const world = new EngineWorld()
   equal(world.engine.writeStatus('any', 'orders').kind, 'unknown')
