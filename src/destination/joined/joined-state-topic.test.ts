@@ -24,10 +24,10 @@ async function scene(leader: number) {
   const bench = new PartitionBench()
   const elsewhere = new FakeLeaderLog()
   const brokers = [lockstepBroker(1), lockstepBroker(2), javaBroker(3)]
-  const imageWith = (of: { leader: number; leaderEpoch: number }): MetadataImage =>
+  const imageWith = (of: { leader: number; leaderEpoch: number }, orders = 2): MetadataImage =>
     joinedImage({
       brokers,
-      topics: { [STATE]: [partitionOn([1, 2, 3], of)], __lockstep_inbox: [[1, 2, 3]], orders: [[2]] },
+      topics: { [STATE]: [partitionOn([1, 2, 3], of)], __lockstep_inbox: [[1, 2, 3]], orders: [[orders]] },
     })
   const commands: string[] = []
   const controller = {
@@ -79,11 +79,26 @@ async function scene(leader: number) {
     if (next === 1) await partition.lead(assignmentOf({ leader: 1, leaderEpoch }))
     topic.onImage()
   }
+  const moveOrders = (to: number) => {
+    controller.image = imageWith({ leader, leaderEpoch: 1 }, to)
+    topic.onImage()
+  }
   const close = async () => {
     await topic.close()
     await bench.close()
   }
-  return { topic, open, lead, seen, elsewhere, sent, commands, close, propose: (of: InboxProposal) => listener?.(of) }
+  return {
+    topic,
+    open,
+    lead,
+    moveOrders,
+    seen,
+    elsewhere,
+    sent,
+    commands,
+    close,
+    propose: (of: InboxProposal) => listener?.(of),
+  }
 }
 
 test('the leader appends and replays what it has appended; another epoch needs another look', async () => {
@@ -119,13 +134,27 @@ test('others read it from its leader, append nothing, and can wait for what it h
 test('a proposal is sent with what was known, and ends when this node becomes the coordinator', async () => {
   const { topic, open, lead, sent, elsewhere, close } = await scene(2)
   await open()
-  const done = topic.propose([record('a')])
+  const done = topic.propose([record('a')], () => undefined)
   elsewhere.append(record('a'))
   await done
   strictEqual(sent.length, 1)
-  const given = rejects(topic.propose([record('b')]), /has become the link coordinator/)
+  const given = rejects(
+    topic.propose([record('b')], () => undefined),
+    /has become the link coordinator/,
+  )
   await lead(1, 2)
   await given
+  await close()
+})
+
+test('a proposal ends when this node loses the leadership of its partition', async () => {
+  const { topic, open, moveOrders, sent, close } = await scene(2)
+  await open()
+  moveOrders(1)
+  const proposed = topic.propose([record('a')], leads => (leads(fakeId('orders'), 0) ? undefined : 'not the leader'))
+  strictEqual(sent.length, 1)
+  moveOrders(2)
+  await rejects(proposed, /not the leader/)
   await close()
 })
 
@@ -135,7 +164,10 @@ test('while a Kafka broker leads it, or nobody, there is no coordinator, and the
   strictEqual(topic.leadership.vacancy, undefined)
   await lead(3, 2)
   match(topic.leadership.vacancy ?? '', /led by broker 3, which is not a Lockstep node \(running Lockstep nodes: 2\)/)
-  await rejects(topic.propose([record('a')]), /broker 3/)
+  await rejects(
+    topic.propose([record('a')], () => undefined),
+    /broker 3/,
+  )
   await lead(-1, 3)
   match(topic.leadership.vacancy ?? '', /no leader now/)
   await close()

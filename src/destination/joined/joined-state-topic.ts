@@ -9,7 +9,9 @@ import type { Random } from '../../core/random.ts'
 import { SerialQueue } from '../../core/serial-queue.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import {
+  type LeadsPartition,
   NotLinkCoordinator,
+  type ProposalRefusal,
   type StateLeadership,
   type StateLog,
   type StateProposal,
@@ -138,8 +140,9 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
     })
   }
 
-  propose(records: readonly StateRecord[]): Promise<void> {
-    return this.#proposals.propose(records, this.#replayed.offset)
+  propose(records: readonly StateRecord[], refusal: ProposalRefusal): Promise<void> {
+    const leads = this.#ledBy(this.#o.brokerId)
+    return this.#proposals.propose(records, this.#replayed.offset, () => refusal(leads))
   }
 
   onProposal(listener: (proposal: StateProposal) => Promise<void>): void {
@@ -149,6 +152,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
   /** The image is another one: who leads may have changed. Does not wait for what follows from it. */
   onImage(): void {
     const { state } = this.#o
+    this.#proposals.recheck()
     const seen = `${state.leader} ${state.partition?.leaderEpoch} ${this.#vacancy()} ${this.#handOver.nextCandidate()}`
     if (seen === this.#seen || this.#closed) return
     this.#seen = seen
@@ -220,7 +224,12 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
       sender: `node ${sender}`,
       records,
       isCurrent: () => records.every(({ key }) => (this.#written.get(key.toString('latin1')) ?? -1) < decidedAt),
-      leads: (topicId, partition) => controller.image.topics.get(topicId)?.partitions[partition]?.leader === sender,
+      leads: this.#ledBy(sender),
     })
+  }
+
+  #ledBy(nodeId: number): LeadsPartition {
+    const { controller } = this.#o
+    return (topicId, partition) => controller.image.topics.get(topicId)?.partitions[partition]?.leader === nodeId
   }
 }

@@ -17,6 +17,8 @@ const signedWith = (byte: number): ProposalSignatures => ({
   isGenuine: (_bytes, signature) => signature.equals(Buffer.alloc(32, byte)),
 })
 
+const unblocked = () => undefined
+
 function scene() {
   const clock = new ManualClock()
   const sent: StateRecord[] = []
@@ -38,7 +40,7 @@ function scene() {
 
 test('a proposal is done when all its records were replayed, whoever wrote them', async () => {
   const { pending, sent, clock } = scene()
-  const done = pending.propose([record('a'), record('b', null)], 10)
+  const done = pending.propose([record('a'), record('b', null)], 10, unblocked)
   await clock.advance(0)
   const [{ key, value } = record('')] = sent
   strictEqual(key.toString(), '1002')
@@ -55,19 +57,19 @@ test('a proposal is done when all its records were replayed, whoever wrote them'
 
 test('it is sent again where nothing comes of it, and given up after a while with what was wrong', async () => {
   const { pending, sent, clock, state } = scene()
-  const given = rejects(pending.propose([record('a')], 0), /is not responding/)
+  const given = rejects(pending.propose([record('a')], 0, unblocked), /is not responding/)
   for (let second = 0; second < 21; second++) await clock.advance(1000)
   await given
   strictEqual(sent.length, 7)
   state.failure = new Error('the inbox has no leader now')
-  const failed = rejects(pending.propose([record('a')], 0), /no leader now/)
+  const failed = rejects(pending.propose([record('a')], 0, unblocked), /no leader now/)
   for (let second = 0; second < 21; second++) await clock.advance(1000)
   await failed
 })
 
 test('another record of one of its keys comes first: it has to be decided again', async () => {
   const { pending, clock } = scene()
-  const refused = rejects(pending.propose([record('a')], 10), NotLinkCoordinator)
+  const refused = rejects(pending.propose([record('a')], 10, unblocked), NotLinkCoordinator)
   await clock.advance(0)
   // Known when it was decided.
   pending.replayed([record('a', 'old')], 9)
@@ -78,11 +80,37 @@ test('another record of one of its keys comes first: it has to be decided again'
 test('there is nobody to propose to, or this node itself is the coordinator by now', async () => {
   const { pending, clock, state } = scene()
   state.vacancy = 'the state topic has no leader now'
-  await rejects(pending.propose([record('a')], 0), /no leader now/)
+  await rejects(pending.propose([record('a')], 0, unblocked), /no leader now/)
   state.vacancy = undefined
-  const ended = rejects(pending.propose([record('a')], 0), /has become/)
+  const ended = rejects(pending.propose([record('a')], 0, unblocked), /has become/)
   await clock.advance(0)
   pending.giveUp('this node has become the link coordinator')
+  await ended
+})
+
+test('a proposal that the coordinator would refuse is not sent, and one in flight ends at once', async () => {
+  const { pending, sent } = scene()
+  let reason: string | undefined
+  const blocker = () => reason
+  const stopping = rejects(pending.propose([record('a')], 0, blocker), /is stopping/)
+  const written = pending.propose([record('b')], 0, blocker)
+  reason = 'the mirror is stopping'
+  pending.replayed([record('b'), record('mirror')], 1)
+  await Promise.all([stopping, written])
+  await rejects(pending.propose([record('c')], 2, blocker), /is stopping/)
+  strictEqual(sent.length, 2)
+})
+
+test('a settled proposal does not wait for an inbox that is not responding', async () => {
+  const pending = new PendingProposals({
+    sender: 1002,
+    signatures: signedWith(7),
+    inbox: { append: () => new Promise(() => {}) },
+    vacancy: () => undefined,
+    clock: new ManualClock(),
+  })
+  const ended = rejects(pending.propose([record('a')], 0, unblocked), /is stopping/)
+  pending.giveUp('this node is stopping')
   await ended
 })
 

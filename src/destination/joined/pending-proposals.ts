@@ -1,6 +1,7 @@
 /**
  * Proposals of this node on their way: sent to the inbox, again and again, until the state shows what became of them.
  */
+import { abortable } from '../../core/abort.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { NotLinkCoordinator, type StateRecord } from '../../link/ports/index.ts'
@@ -24,6 +25,7 @@ interface Pending {
   readonly records: readonly StateRecord[]
   /** Keys whose record has not been seen yet. */
   readonly missing: Map<string, Buffer | null>
+  readonly blocker: () => string | undefined
   readonly settled: AbortController
   refusal: Error | undefined
 }
@@ -36,14 +38,19 @@ export class PendingProposals {
     this.#o = options
   }
 
-  /** Resolves when all records were replayed; rejects where another record of one of their keys was, or after a while. */
-  async propose(records: readonly StateRecord[], decidedAt: number): Promise<void> {
+  /**
+   * Resolves when all records were replayed. Rejects if another record of one of their keys was, if `blocker` returns
+   * why the coordinator would refuse them, or after a while.
+   */
+  async propose(records: readonly StateRecord[], decidedAt: number, blocker: Pending['blocker']): Promise<void> {
     const { vacancy, clock } = this.#o
     const none = vacancy()
     if (none !== undefined) throw new NotLinkCoordinator(none)
     const missing = new Map(records.map(({ key, value }) => [textOf(key), value]))
-    const pending: Pending = { decidedAt, records, missing, settled: new AbortController(), refusal: undefined }
+    const settled = new AbortController()
+    const pending: Pending = { decidedAt, records, missing, blocker, settled, refusal: undefined }
     this.#pending.add(pending)
+    endIfBlocked(pending)
     try {
       await this.#sendUntilSettled(pending, clock.monotonicMs() + GIVE_UP_MS)
     } finally {
@@ -64,6 +71,12 @@ export class PendingProposals {
       }
       if (pending.refusal || pending.missing.size === 0) pending.settled.abort()
     }
+    this.recheck()
+  }
+
+  /** Ends the proposals that the coordinator would now refuse. To be called when partition leaders may have changed. */
+  recheck(): void {
+    for (const pending of this.#pending) endIfBlocked(pending)
   }
 
   /** This node is the coordinator itself now, or is stopping. */
@@ -81,7 +94,7 @@ export class PendingProposals {
     let trouble = 'the link coordinator is not responding'
     while (!settled.signal.aborted) {
       try {
-        await inbox.append([{ key: Buffer.from(String(sender)), value }])
+        await abortable(inbox.append([{ key: Buffer.from(String(sender)), value }]), settled.signal)
       } catch (error) {
         trouble = messageOf(error)
       }
@@ -89,6 +102,13 @@ export class PendingProposals {
       if (!settled.signal.aborted && clock.monotonicMs() >= untilMs) throw new Error(trouble)
     }
   }
+}
+
+function endIfBlocked(pending: Pending): void {
+  const reason = pending.settled.signal.aborted ? undefined : pending.blocker()
+  if (reason === undefined) return
+  pending.refusal = new Error(reason)
+  pending.settled.abort()
 }
 
 const textOf = (key: Buffer): string => key.toString('latin1')

@@ -42,9 +42,14 @@ export interface StateProposal {
   readonly records: readonly StateRecord[]
   /** Has nobody written any of these keys since the sender decided? To be asked right before they are written. */
   isCurrent(): boolean
-  /** Does the sender lead the partition, as the cluster's metadata say? */
-  leads(topicId: Uuid, partition: number): boolean
+  readonly leads: LeadsPartition
 }
+
+/** True if the sender of a proposal leads the partition, according to the cluster's metadata. */
+export type LeadsPartition = (topicId: Uuid, partition: number) => boolean
+
+/** Why the coordinator would refuse a proposal now. Undefined if it would not. */
+export type ProposalRefusal = (leads: LeadsPartition) => string | undefined
 
 export interface StateLog {
   /**
@@ -61,9 +66,10 @@ export interface StateLog {
   readonly leadership?: StateLeadership
   /**
    * Asks the coordinator, on another node, to write these records, which were decided on what has been replayed when this is called.
-   * Resolves when `onRecords` has seen them; rejects if somebody else wrote one of their keys meanwhile, or nobody answers.
+   * Resolves when `onRecords` has seen them. Rejects as soon as another write changes one of their keys or `refusal`
+   * returns a reason, and after a while if the coordinator does not respond.
    */
-  propose?(records: readonly StateRecord[]): Promise<void>
+  propose?(records: readonly StateRecord[], refusal: ProposalRefusal): Promise<void>
   /** While this node is the coordinator: what others propose. It may be given again; what is refused is not answered. */
   onProposal?(listener: (proposal: StateProposal) => Promise<void>): void
   close(): Promise<void>

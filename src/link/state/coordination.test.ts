@@ -152,9 +152,12 @@ test('nothing that was decided before a takeover is written after it', async () 
   for (const term of [1, 2]) {
     leadership.term = term
     const takeover = journal.appendNoOp()
-    await rejects(journal.report([record('outdated')]), /has not taken over/)
+    await rejects(
+      journal.report([record('outdated')], () => undefined),
+      /has not taken over/,
+    )
     await takeover
-    await journal.report([record('current')])
+    await journal.report([record('current')], () => undefined)
     deepEqual(appends.at(-1), ['current'])
   }
 })

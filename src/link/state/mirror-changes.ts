@@ -1,10 +1,12 @@
 /** Durable changes of mirror records, one at a time per mirror: read what is replayed, decide, append. */
+
 import type { Clock } from '../../core/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
 import type { StateRecord } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
 import { KeyedQueues } from './keyed-queues.ts'
+import { mirrorRefusal } from './proposal-rules.ts'
 import type { MirrorRecord, PartitionFailure } from './records/mirror-record.ts'
 import { mirrorStateRecord, tombstone } from './records/record-codec.ts'
 import { mirrorKey } from './records/state-key.ts'
@@ -147,8 +149,9 @@ export class MirrorChanges {
       const record = this.current(id)
       const next = decide(record)
       if (next === record) return record
-      const key = mirrorKey(id.linkId, id.mirrorTopic)
-      await this.#journal[how]([next === undefined ? tombstone(key) : mirrorStateRecord(next)])
+      if (next === undefined) await this.#journal.append([tombstone(mirrorKey(id.linkId, id.mirrorTopic))])
+      else if (how === 'append') await this.#journal.append([mirrorStateRecord(next)])
+      else await this.#journal.report([mirrorStateRecord(next)], leads => mirrorRefusal(this.#desired, leads, next))
       return next
     })
   }

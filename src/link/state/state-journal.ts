@@ -1,5 +1,5 @@
 /** Group commit in front of the state log: records of many callers go into one durable append. Used by whatever writes state. */
-import { NotLinkCoordinator, type StateLog, type StateRecord } from '../ports/index.ts'
+import { NotLinkCoordinator, type ProposalRefusal, type StateLog, type StateRecord } from '../ports/index.ts'
 import { coordinatorStateRecord } from './records/record-codec.ts'
 
 /** Bounds one append. The records of a single caller are never split. */
@@ -68,11 +68,11 @@ export class StateJournal {
    * What the leader of a mirror partition has to say: appended here, or written by the coordinator on another node. Must be called
    * in the turn in which it was decided. Settles as append; rejects also if it has to be decided again.
    */
-  report(records: readonly StateRecord[]): Promise<void> {
+  report(records: readonly StateRecord[], refusal: ProposalRefusal): Promise<void> {
     const { propose } = this.#log
     return this.isCoordinator || !propose || records.length === 0
       ? this.append(records)
-      : propose.call(this.#log, records)
+      : propose.call(this.#log, records, refusal)
   }
 
   /** Is this node the link coordinator, as far as it knows? */

@@ -5,6 +5,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { Partitioners } from 'kafkajs'
+import { patientKafkaJs } from '../../clients/kafkajs.ts'
 import { eventually } from '../../eventually.ts'
 import type { LockstepNode } from '../../lockstep-process.ts'
 import { skipWithout } from '../../requirements.ts'
@@ -197,6 +199,30 @@ test('a failover ends transactions that are open in partitions of either node', 
   for (const { highWatermark, lastStable } of (await here.describe('payments')).partitions)
     strictEqual(lastStable, highWatermark)
   await assertReleased('payments', COUNT + 6)
+})
+
+// The first batch of a partition starts an epoch, which node 1002 must propose. A stopping mirror takes no new epochs.
+test('a failover succeeds while the other node is proposing epochs', { skip }, async t => {
+  const partitions = 64
+  const producer = patientKafkaJs(world.there.bootstrap).producer({
+    createPartitioner: Partitioners.DefaultPartitioner,
+  })
+  await producer.connect()
+  t.after(() => producer.disconnect())
+  await world.there.createTopic('clicks', { partitions })
+  await links[0].mirror('clicks')
+  await eventually(async () => {
+    const { mirror_lags: lags } = await links[0].describe('clicks')
+    strictEqual(lags.filter(({ lag }) => lag === 0).length, partitions)
+  })
+  const produce = async (from: number, to: number) => {
+    for (let partition = from; partition < to; partition++)
+      await producer.send({ topic: 'clicks', messages: [{ partition, value: 'first' }] })
+  }
+  await produce(0, 16)
+  const [[row]] = await Promise.all([links[0].ask('failover', ['clicks']), produce(16, partitions)])
+  strictEqual(row?.error_message, null)
+  strictEqual((await links[0].describe('clicks')).mirror_status, 'STOPPED')
 })
 
 test('either node is killed: the other one mirrors everything, and coordinates', { skip }, async () => {

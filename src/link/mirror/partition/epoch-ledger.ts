@@ -1,6 +1,7 @@
 /** Source-epoch ranges of one mirror partition: which of the source's leader epochs its offsets came with. Used by the mirror partition. */
 
 import type { DesiredState } from '../../state/desired-state.ts'
+import { epochsRefusal } from '../../state/proposal-rules.ts'
 import { sourceEpochsStateRecord } from '../../state/records/record-codec.ts'
 import type { EpochRange, SourceEpochsRecord } from '../../state/records/source-epochs-record.ts'
 import type { StateJournal } from '../../state/state-journal.ts'
@@ -72,14 +73,17 @@ export class EpochLedger {
     )
     const ranges = [...alive, ...added].slice(-rangesMax)
     const ledEpochs = isLedKnown ? this.#ledEpochs : [...this.#ledEpochs, log.leaderEpoch].slice(-ledEpochsMax)
-    await this.#journal.report([sourceEpochsStateRecord({ ...this.#key, ranges, ledEpochs })])
+    await this.#write({ ...this.#key, ranges, ledEpochs })
   }
 
   /** Forgets, durably, what is said about offsets from `endOffset` on, which are cut off. */
   async cutTo(endOffset: number): Promise<void> {
     const ranges = this.ranges(endOffset)
-    if (ranges.length < this.#recorded().length)
-      await this.#journal.report([sourceEpochsStateRecord({ ...this.#key, ranges, ledEpochs: this.#ledEpochs })])
+    if (ranges.length < this.#recorded().length) await this.#write({ ...this.#key, ranges, ledEpochs: this.#ledEpochs })
+  }
+
+  #write(record: SourceEpochsRecord): Promise<void> {
+    return this.#journal.report([sourceEpochsStateRecord(record)], leads => epochsRefusal(this.#desired, leads, record))
   }
 
   get #ledEpochs(): readonly number[] {
