@@ -147,7 +147,7 @@ test('partitions that somebody moved to other brokers are given up: the mirror f
   const [row] = await verb(world, 'failover')
   equal(row?.errorCode, null)
   deepEqual(row?.warnings, [
-    '2 of 2 partitions were reassigned away from the Lockstep nodes. Their logs are left unchanged',
+    "2 of 2 partitions of 'orders' were reassigned away from the Lockstep nodes. Their logs are left unchanged",
   ])
   equal(view(world).status, 'STOPPED')
   equal(logs[0]?.openTransactions().length, 1)

@@ -141,7 +141,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const taken = all.length - logs.length
   if (taken > 0)
     warnings.push(
-      `${taken} of ${all.length} partitions were reassigned away from the Lockstep nodes. Their logs are left unchanged`,
+      `${taken} of ${all.length} partitions of '${id.mirrorTopic}' were reassigned away from the Lockstep nodes. Their logs are left unchanged`,
     )
 
   await phase.begin('keep retention')
