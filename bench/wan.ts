@@ -2,9 +2,11 @@
  * Throughput and CPU cost of a fresh node with default settings on a given line: `npm run bench:wan -- [CASE...]`.
  * A case is `Mbit/s,RTT in ms,partitions,KB per batch,MB of backlog[,compression[,packet loss in %]]`.
  */
+
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
+import { lockstepAt } from '../src/cli/fakes/run-command.ts'
 import { makeAuthority } from '../src/network/tls/fakes/test-certificates.ts'
 import type { Compression } from '../src/protocol/batches/batch-header.ts'
 import { freePorts } from '../test/free-port.ts'
@@ -12,7 +14,7 @@ import { startSlowLine } from '../test/hostile/slow-line.ts'
 import { KafkaCluster } from '../test/kafka/cluster.ts'
 import { LockstepNode } from '../test/lockstep-process.ts'
 import { Opened } from '../test/opened.ts'
-import { type Backlog, backlogRecords } from './mirror/backlog.ts'
+import { type Backlog, backlogBytes, backlogRecords } from './mirror/backlog.ts'
 import { ClusterClient } from './mirror/cluster-client.ts'
 import { type CopyRate, copyRate } from './mirror/copy-rate.ts'
 import { mirrorTopic, type Source } from './mirror/lockstep-side.ts'
@@ -34,6 +36,8 @@ const { values, positionals } = parseArgs({
     'send-buffer': { type: 'string', default: '102400' },
     /** On a `tcp` line, silently drops all connections halfway through the backlog. */
     drop: { type: 'boolean' },
+    /** Also times `lockstep verify` of each copy. */
+    verify: { type: 'boolean' },
     /** Runs a tuned MirrorMaker 2 after each run of Lockstep. */
     'mirror-maker': { type: 'boolean' },
   },
@@ -117,8 +121,17 @@ function copyWithLockstep(source: Source, backlog: Backlog): Promise<CopyRate> {
     const node = await opened.add(LockstepNode.start())
     const client = await opened.add(ClusterClient.connect(node.bootstrap))
     const topic = await mirrorTopic(node, source, { topic: backlog.topic, run: 0 })
-    return await watch(client, { ...backlog, topic }, node)
+    const rate = await watch(client, { ...backlog, topic }, node)
+    if (values.verify) await timeVerification(node, { ...backlog, topic })
+    return rate
   })
+}
+
+async function timeVerification(node: LockstepNode, backlog: Backlog): Promise<void> {
+  const startMs = performance.now()
+  const { code, out, err } = await lockstepAt(node.rest.origin, ['verify', backlog.topic, '--link', 'run-0'])
+  if (code !== 0) throw new Error(out + err)
+  console.log(`verify: ${(backlogBytes(backlog) / 1000 / (performance.now() - startMs)).toFixed(2)} MB/s`)
 }
 
 function copyWithMirrorMaker(source: Source, backlog: Backlog, compression: Compression): Promise<CopyRate> {

@@ -33,10 +33,10 @@ import { BrokerPool, type BrokerPoolOptions } from './broker-pool.ts'
 import { FetchThrottle } from './fetch/fetch-throttle.ts'
 import { KafkaSourceFetcher } from './fetch/source-fetcher.ts'
 import type { ObservedRequest } from './observed-request.ts'
-import { nextScanBytes, SCAN_BYTES_MIN } from './scan-size.ts'
+import { nextScanBytes, SCAN_BYTES_MAX, SCAN_BYTES_MIN, SCAN_PROBE_BYTES } from './scan-size.ts'
 import type { LinkAccess } from './security/link-access.ts'
 import { SourceGroups } from './source-groups.ts'
-import { type BatchRange, type EpochQuery, type OffsetQuery, SourcePartitions } from './source-partitions.ts'
+import { type EpochQuery, type LeaderBatches, type OffsetQuery, SourcePartitions } from './source-partitions.ts'
 import { probe, surveySource } from './source-survey.ts'
 import { SourceTransactions } from './source-transactions.ts'
 import { describeCluster, metadataOf, SourceTopics } from './topic-requests.ts'
@@ -141,18 +141,28 @@ class KafkaSourceCluster implements SourceCluster {
   }
 
   /** Bytes are bytes to the throttle of the link, whoever reads them. */
-  async readBatches(topic: string, partition: number, range: BatchRange): Promise<Buffer> {
-    const { signal, takesTurns = false } = range
-    if (takesTurns) await this.#throttle.turn(signal ?? this.#pool.signal)
-    signal?.throwIfAborted()
-    const maxBytes = takesTurns ? this.#throttle.turnBytes(Math.min(range.maxBytes, this.#scanBytes)) : range.maxBytes
-    const read = (stop: AbortSignal) =>
-      this.#leaders.readBatches(topic, partition, { ...range, maxBytes, signal: stop })
+  async readBatches(
+    topic: string,
+    partition: number,
+    range: Parameters<SourceCluster['readBatches']>[2],
+  ): Promise<Buffer> {
+    const { offset, takesTurns = false, signal = this.#pool.signal } = range
+    const read = async (maxBytes: number): Promise<LeaderBatches> => {
+      signal.throwIfAborted()
+      const send = (stop: AbortSignal) =>
+        this.#leaders.readBatches(topic, partition, { offset, maxBytes, signal: stop })
+      const batches = await this.#bounded.run(send, range.signal)
+      this.#throttle.pay(batches.records.length)
+      return batches
+    }
+    if (!takesTurns) return (await read(range.maxBytes)).records
+    await this.#throttle.turn(signal)
     const startMs = this.#clock.monotonicMs()
-    const bytes = await this.#bounded.run(read, signal)
-    if (takesTurns) this.#scanBytes = nextScanBytes(bytes.length, this.#clock.monotonicMs() - startMs)
-    this.#throttle.pay(bytes.length)
-    return bytes
+    const first = await read(this.#throttle.turnBytes(Math.min(range.maxBytes, this.#scanBytes, SCAN_BYTES_MAX)))
+    const elapsedMs = this.#clock.monotonicMs() - startMs
+    const all = await this.#fetcher.backfill.readOn(first, { ...range, signal })
+    this.#scanBytes = all ? SCAN_PROBE_BYTES : nextScanBytes(first.records.length, elapsedMs)
+    return all ?? first.records
   }
 
   endOfEpoch(topic: string, partition: number, question: EpochQuery): Promise<EpochEnd> {
@@ -200,11 +210,10 @@ function budgetOf(settings: SourceConnectionSettings, nodeBudget: ByteBudget | u
   const own = new ByteBudget(settings.fetch.inFlightBytesMax)
   return async (bytes: number, signal: AbortSignal): Promise<() => void> => {
     const releaseOwn = await own.acquire(bytes, signal)
-    if (!nodeBudget) return releaseOwn
     try {
-      const releaseNode = await nodeBudget.acquire(bytes, signal)
+      const releaseNode = await nodeBudget?.acquire(bytes, signal)
       return () => {
-        releaseNode()
+        releaseNode?.()
         releaseOwn()
       }
     } catch (error) {

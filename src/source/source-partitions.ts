@@ -1,4 +1,5 @@
 /** Reads offsets and raw batches from the partition leaders of a source cluster, and follows leader changes. */
+
 import type { BrokerClient } from '../client/broker-client.ts'
 import { EARLIEST, EARLIEST_LOCAL, type Fetched, LATEST, type TopicPartition } from '../client/partition-requests.ts'
 import { sharedDelay } from '../client/shared-requests.ts'
@@ -13,6 +14,7 @@ import {
   type SourcePartition,
   type SourceTopic,
 } from '../link/ports/index.ts'
+import type { Route } from './fetch/partition-fetch.ts'
 import { sourceErrorOf } from './source-error-of.ts'
 import { partitionOf } from './topic-directory.ts'
 
@@ -35,9 +37,13 @@ export interface OffsetQuery {
 export interface BatchRange {
   readonly offset: number
   readonly maxBytes: number
-  /** See SourceCluster.readBatches; nothing here does. */
-  readonly takesTurns?: boolean
   readonly signal?: AbortSignal | undefined
+}
+
+/** Batches, and the partition's leader when they were read. */
+export interface LeaderBatches extends Pick<Fetched, 'records' | 'highWatermark'> {
+  readonly partition: TopicPartition
+  readonly route: Route
 }
 
 export interface EpochQuery {
@@ -87,20 +93,20 @@ export class SourcePartitions {
    * Raw batches of one partition from `offset` on. The result is empty only if the source has no such batch. Quotas,
    * tiered storage and lagging replicas also cause empty responses, so those are retried for `request.timeout.ms`.
    */
-  async readBatches(topic: string, partition: number, range: BatchRange): Promise<Buffer> {
+  async readBatches(topic: string, partition: number, range: BatchRange): Promise<LeaderBatches> {
     const { clock, random, retryBackoffMs, requestTimeoutMs } = this.#options
     const { offset, signal } = range
     const backoff = new Backoff({ initialMs: retryBackoffMs, maxMs: BACKOFF_MS_MAX, random })
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     let gapReads = 0
     for (let maxWaitMs = 0; ; maxWaitMs = Math.min(RETRY_WAIT_MS, Math.floor(requestTimeoutMs / 2))) {
-      const { records, highWatermark } = await this.#read(topic, partition, { ...range, maxWaitMs })
-      if (records.length > 0) return records
+      const read = await this.#read(topic, partition, { ...range, maxWaitMs })
+      if (read.records.length > 0) return read
       const end = await this.#offsetAt(topic, partition, { timestamp: LATEST, signal })
-      if (offset >= end) return records
-      const isGap = highWatermark === end && (await this.#endsInGap(topic, partition, { offset, end, signal }))
+      if (offset >= end) return read
+      const isGap = read.highWatermark === end && (await this.#endsInGap(topic, partition, { offset, end, signal }))
       gapReads = isGap ? gapReads + 1 : 0
-      if (gapReads === GAP_READS) return records
+      if (gapReads === GAP_READS) return read
       if (!isGap && clock.monotonicMs() >= deadlineMs)
         throw new SourceError(
           'retriable',
@@ -122,12 +128,22 @@ export class SourcePartitions {
     return last.records.length === 0 && last.highWatermark === end
   }
 
-  #read(topic: string, partition: number, { signal, ...range }: BatchRange & { maxWaitMs: number }): Promise<Fetched> {
+  #read(
+    topic: string,
+    partition: number,
+    { signal, ...range }: BatchRange & { maxWaitMs: number },
+  ): Promise<LeaderBatches> {
     return this.#atLeader({ topic, partition, signal }, async (leader, of) => {
       const fetchFrom = (broker: number) => this.#options.client.fetch(broker, { ...of, ...range }, signal)
       const fetched = await fetchFrom(leader)
       const isRedirect = fetched.preferredReadReplica >= 0 && fetched.records.length === 0
-      return isRedirect ? await fetchFrom(fetched.preferredReadReplica) : fetched
+      const { records, highWatermark } = isRedirect ? await fetchFrom(fetched.preferredReadReplica) : fetched
+      return {
+        records,
+        highWatermark,
+        partition: of,
+        route: { leader, leaderEpoch: of.leaderEpoch, topicId: of.topicId },
+      }
     })
   }
 
@@ -152,7 +168,7 @@ export class SourcePartitions {
 
   async #atLeader<T>(
     { topic, partition, signal }: TopicPartition & { signal: AbortSignal | undefined },
-    send: (leader: number, partition: TopicPartition) => Promise<T>,
+    send: (leader: number, partition: Required<TopicPartition>) => Promise<T>,
   ): Promise<T> {
     const { describeTopic, random, retryBackoffMs } = this.#options
     const backoff = new Backoff({ initialMs: retryBackoffMs, maxMs: BACKOFF_MS_MAX, random })

@@ -104,6 +104,8 @@ export interface SourceCluster extends SourceGroups {
        * something with what it reads does not wait behind the data; it is paid for all the same.
        */
       readonly takesTurns?: boolean
+      /** With `takesTurns`, the offset at which the caller stops. The result may still go beyond it. */
+      readonly endOffset?: number
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<Buffer>

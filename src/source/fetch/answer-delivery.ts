@@ -7,7 +7,7 @@ import type { BrokerPool } from '../broker-pool.ts'
 import { type AskedPartition, batchesOf, type PartitionAnswer } from './fetch-exchange.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import type { PartitionOutcomes } from './partition-outcomes.ts'
-import { backlogOf } from './read-ahead.ts'
+import { backlogOf, DISTANT_MS } from './read-ahead.ts'
 import type { SessionAnswers } from './slot-session.ts'
 
 export interface FetchAnswer {
@@ -31,8 +31,6 @@ export interface AnswerDeliveryOptions {
 
 /** The sink of a partition without news hears of an answer at least this often (plus its slot's idle polls). */
 const SILENCE_MS_MAX = 1000
-/** Below this round-trip time, the fetch slots fill the line without the backfill. */
-const DISTANT_MS = 5
 
 /** Does not wait for the sinks. */
 export class AnswerDelivery {

@@ -1,7 +1,11 @@
 /**
  * Copies large backlogs from a distant source over connections of their own, which leaves the fetch slots to the live
  * partitions. It handles no errors: on any error the partition returns to its slot, which validates it again.
+ * Scans of the source, such as a verification, share these connections.
  */
+
+import type { TopicPartition } from '../../client/partition-requests.ts'
+import { onAbort } from '../../core/abort.ts'
 import { sleep, type Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { offsetToWire } from '../../core/offset.ts'
@@ -9,23 +13,45 @@ import { ZERO_UUID } from '../../core/uuid.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { FetchApi } from '../../protocol/messages/01-fetch.ts'
+import type { LeaderBatches } from '../source-partitions.ts'
 import { type BackfillShare, BackfillWindow } from './backfill-window.ts'
 import { AnswerIndex, batchesOf } from './fetch-exchange.ts'
 import type { SlotContext } from './fetch-slot.ts'
 import { fetchVersionFor } from './fetch-version.ts'
 import type { PartitionFetch, Route, SinkOutcome } from './partition-fetch.ts'
-import { type Backlog, type FetchedRange, isLarge, ReadAhead, type ReadAheadPorts } from './read-ahead.ts'
+import {
+  type Backlog,
+  backlogOf,
+  DISTANT_MS,
+  type FetchedRange,
+  isLarge,
+  ReadAhead,
+  type ReadAheadPorts,
+} from './read-ahead.ts'
+import { ScanBuffer } from './scan-buffer.ts'
 
 /** The rest of the link's byte budget is left to the fetch slots. */
 const BUDGET_SHARE = 7 / 8
 /** After a connection failure or a quota violation, more connections would only make things worse. */
 const SUSPENSION_MS = 30_000
 const IDLE_CONNECTIONS_MS = 10_000
+/** One read of a scan sends no further requests after this time. */
+const SCAN_TURN_MS = 3000
 
-interface Job {
-  readonly partition: PartitionFetch
+interface Target {
+  readonly partition: TopicPartition
   readonly route: Route
   readonly brokerId: number
+}
+
+interface ScanLimits {
+  readonly maxBytes: number
+  readonly endOffset?: number | undefined
+  readonly signal: AbortSignal
+}
+
+interface Job extends Target {
+  readonly partition: PartitionFetch
   readonly backlog: Backlog
 }
 
@@ -37,6 +63,7 @@ export class Backfill {
   readonly #idle = new Map<number, BrokerConnection[]>()
   #idleTimer: Timer | undefined
   #suspendedUntilMs = 0
+  #scans = 0
 
   constructor(context: SlotContext) {
     this.#context = context
@@ -48,8 +75,7 @@ export class Backfill {
     const { backlog, route, checkedFor } = partition
     partition.backlog = undefined
     if (!backlog || !route || checkedFor?.leaderEpoch !== route.leaderEpoch || !this.#isEnabled) return false
-    // Only the topic id and the leader epoch prove that other connections read the log that the slot has validated.
-    if (partition.comparesBatches || route.topicId === ZERO_UUID || route.leaderEpoch < 0) return false
+    if (partition.comparesBatches || !identifiesLog(route)) return false
     const position = this.#context.outcomes.positionOf(partition)
     if (!position) return true
     if (!isLarge(backlog, position.offset)) return false
@@ -64,6 +90,52 @@ export class Backfill {
     })
     this.#startTurns()
     return true
+  }
+
+  /**
+   * Returns the batches of `first` followed by the next ones, up to about `maxBytes`. An error only shortens the result.
+   * Undefined if more connections would not help.
+   */
+  async readOn(first: LeaderBatches, { maxBytes, endOffset, signal: stop }: ScanLimits): Promise<Buffer | undefined> {
+    const { pool, clock } = this.#context
+    const { partition, route } = first
+    const backlog = backlogOf(first)
+    if (!backlog || !identifiesLog(route) || !this.#isEnabled) return undefined
+    const roundTripMs = (await pool.sharedTo(route.leader, stop).catch(() => undefined))?.roundTripMs ?? 0
+    if (roundTripMs < DISTANT_MS) return undefined
+    const buffer = new ScanBuffer()
+    buffer.add(first)
+    // Read-ahead stops at the high watermark, so a lower one limits the read.
+    const estimatedEnd = buffer.position + Math.floor((maxBytes - buffer.bytes) / backlog.bytesPerOffset)
+    const highWatermark = Math.min(first.highWatermark, endOffset ?? estimatedEnd, estimatedEnd)
+    if (!isLarge({ ...backlog, highWatermark }, buffer.position)) return undefined
+    this.#window.observeRoundTrip(roundTripMs)
+    const ended = new AbortController()
+    const signal = AbortSignal.any([ended.signal, stop])
+    const untilMs = clock.monotonicMs() + SCAN_TURN_MS
+    const ports: ReadAheadPorts = {
+      position: () => buffer.position,
+      share: batchBytes => (signal.aborted || clock.monotonicMs() >= untilMs ? undefined : this.#shareOf(batchBytes)),
+      reserve: (bytes, isAhead) => this.#reserve(bytes, isAhead, signal),
+      fetch: async (offset, bytes) => {
+        const target = { partition, route, brokerId: route.leader }
+        const range = await this.#fetch(target, { offset, bytes: Math.min(bytes, maxBytes) }, signal)
+        return range && { ...range, batches: { ...range.batches, highWatermark } }
+      },
+      deliver: async batches => {
+        buffer.add(batches)
+        return buffer.bytes < maxBytes
+      },
+    }
+    this.#scans++
+    try {
+      await new ReadAhead(ports, { ...backlog, highWatermark }).run()
+    } finally {
+      ended.abort()
+      this.#scans--
+      this.#startTurns()
+    }
+    return buffer.records
   }
 
   has(partition: PartitionFetch): boolean {
@@ -127,24 +199,29 @@ export class Backfill {
 
   #share(batchBytes: number, hasDelivered: boolean): BackfillShare | undefined {
     const isCrowded = this.#waiting.size > 0 || this.#running.size > this.#window.connections
-    if (!this.#isEnabled || (hasDelivered && isCrowded)) return undefined
-    const { requests, bytes } = this.#window.shareOf(this.#running.size + Math.min(1, this.#waiting.size), batchBytes)
+    return hasDelivered && isCrowded ? undefined : this.#shareOf(batchBytes)
+  }
+
+  #shareOf(batchBytes: number): BackfillShare | undefined {
+    if (!this.#isEnabled) return undefined
+    const readers = this.#running.size + this.#scans + Math.min(1, this.#waiting.size)
+    const { requests, bytes } = this.#window.shareOf(readers, batchBytes)
     return { requests, bytes: Math.min(bytes, this.#context.settings.fetch.backfillBytesMax ?? bytes) }
   }
 
   async #reserve(bytes: number, isAhead: boolean, signal: AbortSignal): Promise<() => void> {
     const { acquire, clock } = this.#context
     const release = await acquire(bytes, signal).catch(() => () => {})
-    signal.addEventListener('abort', release)
+    const cancel = onAbort(signal, release)
     if (isAhead) await sleep(clock, this.#window.pace(bytes, clock.monotonicMs()), signal)
     return () => {
-      signal.removeEventListener('abort', release)
+      cancel()
       release()
     }
   }
 
   async #fetch(
-    { partition, route, brokerId }: Job,
+    { partition, route, brokerId }: Target,
     { offset, bytes }: { offset: number; bytes: number },
     signal: AbortSignal,
   ): Promise<FetchedRange | undefined> {
@@ -190,3 +267,6 @@ export class Backfill {
     this.#suspendedUntilMs = clock.monotonicMs() + SUSPENSION_MS
   }
 }
+
+/** Only the topic id and the leader epoch prove that other connections read the same log. */
+const identifiesLog = ({ topicId, leaderEpoch }: Route): boolean => topicId !== ZERO_UUID && leaderEpoch >= 0

@@ -1,4 +1,5 @@
 /** What a fetch asks and how its answer is read, partition by partition; the fetch slots and their sessions use it. Pure. */
+import type { TopicPartition } from '../../client/partition-requests.ts'
 import { offsetFromWire } from '../../core/offset.ts'
 import type { FetchedBatches } from '../../link/ports/index.ts'
 import type { FetchResponse } from '../../protocol/messages/01-fetch.ts'
@@ -35,7 +36,7 @@ export class AnswerIndex {
     }
   }
 
-  find({ partition, route }: AskedPartition): PartitionAnswer | undefined {
+  find({ partition, route }: { partition: TopicPartition; route: Route }): PartitionAnswer | undefined {
     return this.#topics.get(this.#byIds ? route.topicId : partition.topic)?.get(partition.partition)
   }
 }
@@ -43,7 +44,11 @@ export class AnswerIndex {
 const EMPTY = Buffer.alloc(0)
 
 /** What the sink gets. Throws RangeError on an offset beyond 2^53. */
-export function batchesOf(answer: PartitionAnswer, asked: AskedPartition, receivedMs: number): FetchedBatches {
+export function batchesOf(
+  answer: PartitionAnswer,
+  asked: Omit<AskedPartition, 'partition'>,
+  receivedMs: number,
+): FetchedBatches {
   return {
     records: answer.records ?? EMPTY,
     fetchOffset: asked.fetchOffset,

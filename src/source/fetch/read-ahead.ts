@@ -7,6 +7,8 @@ import type { FetchedBatches } from '../../link/ports/index.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import type { BackfillShare } from './backfill-window.ts'
 
+/** Below this round-trip time, one connection fills the line. */
+export const DISTANT_MS = 5
 /** A smaller backlog is left to the fetch slots, which combine many partitions in one request. */
 const BACKLOG_BYTES_MIN = 256 * 1024
 /** Bounds of the share of a range that overlaps the next one, to absorb varying record sizes. */
@@ -52,7 +54,10 @@ export const isLarge = ({ highWatermark, bytesPerOffset }: Backlog, position: nu
   (highWatermark - position) * bytesPerOffset >= BACKLOG_BYTES_MIN
 
 /** Reads batch headers only. Undefined if there is no whole batch. */
-export function backlogOf({ records, highWatermark }: FetchedBatches): Backlog | undefined {
+export function backlogOf({
+  records,
+  highWatermark,
+}: Pick<FetchedBatches, 'records' | 'highWatermark'>): Backlog | undefined {
   const cursor = new BatchCursor()
   if (cursor.moveTo(records, 0) !== 'whole') return undefined
   const { baseOffset } = cursor

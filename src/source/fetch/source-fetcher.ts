@@ -40,11 +40,11 @@ const FAILURES_BEFORE_DISTRUST = 6
 
 /** Level-triggered: every metadata refresh looks at every partition that waits or is ready. */
 export class KafkaSourceFetcher implements SourceFetcher {
+  readonly backfill: Backfill
   readonly #options: SourceFetcherOptions
   readonly #directory: TopicDirectory
   readonly #outcomes: PartitionOutcomes
   readonly #context: SlotContext
-  readonly #backfill: Backfill
   readonly #partitions = new Map<string, PartitionFetch>()
   /** Stops that have not ended, by key: a new start waits for them. */
   readonly #stopping = new Map<string, Promise<void>>()
@@ -64,7 +64,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
     )
     const flow = {
       proceed: (partition: PartitionFetch) => {
-        if (!this.#backfill.take(partition)) this.#proceed(partition)
+        if (!this.backfill.take(partition)) this.#proceed(partition)
       },
       lookAgain: (partition: PartitionFetch) => this.#park(partition),
       end: (partition: PartitionFetch) => void this.#end(partition),
@@ -73,7 +73,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
     const outcomes = this.#outcomes
     const delivery = new AnswerDelivery({ outcomes, pool, clock, redirectMaxAgeMs: maxAgeMs })
     this.#context = { settings, pool, clock, random, logger, outcomes, delivery, acquire, throttle }
-    this.#backfill = new Backfill(this.#context)
+    this.backfill = new Backfill(this.#context)
   }
 
   start(topic: string, partition: number, sink: FetchSink): void {
@@ -99,7 +99,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
   waitsForLine(topic: string, index: number): boolean {
     const partition = this.#partitions.get(keyOf(topic, index))
     if (partition?.phase !== 'fetching' && partition?.phase !== 'ready') return false
-    return this.#backfill.has(partition) || this.#assigned.get(partition)?.isBusyFor(partition) === true
+    return this.backfill.has(partition) || this.#assigned.get(partition)?.isBusyFor(partition) === true
   }
 
   limitRate(bytesPerSecond: number | undefined): void {

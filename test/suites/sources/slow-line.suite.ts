@@ -1,9 +1,17 @@
 /** Mirrors of a real Kafka behind a thin or long line make progress and stay exact. Speed is left to `bench:wan`. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { type Backlog, backlogRecords, fillTopic } from '../../../bench/mirror/backlog.ts'
 import { ClusterClient } from '../../../bench/mirror/cluster-client.ts'
 import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
+import { systemClock } from '../../../src/core/clock.ts'
+import { silentLogger } from '../../../src/core/logger.ts'
+import { seededRandom } from '../../../src/core/random.ts'
+import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { verifyBatch } from '../../../src/protocol/batches/verify-batch.ts'
+import { DEFAULTS } from '../../../src/source/fakes/fetch-bench.ts'
+import { kafkaSource } from '../../../src/source/source-cluster.ts'
 import { eventually } from '../../eventually.ts'
 import { LockstepNode } from '../../lockstep-process.ts'
 import { Opened } from '../../opened.ts'
@@ -69,4 +77,31 @@ test('a small topic overtakes a backlog on a thin line, and the backlog ends up 
   await arrives(single)
   Object.assign(line, { roundTripMs: 0, bytesPerSecond: 1e9 })
   await run('verify wide single small --link far')
+})
+
+test('a scan of a distant source continues each read on the backfill, and returns every batch once', {
+  skip,
+}, async t => {
+  Object.assign(line, { roundTripMs: 40, bytesPerSecond: 50e6 })
+  const backlog = await fillTopic(source.client, 'scanned', { partitions: 1, recordsPerBatch: 7, bytes: 40e6 })
+  const requests: string[] = []
+  const observe = ({ api }: { api: string }) => requests.push(api)
+  const settings = { ...DEFAULTS, bootstrapServers: [source.bootstrap], clusterId: source.clusterId }
+  const far = kafkaSource({ clock: systemClock, random: seededRandom(1), logger: silentLogger, observe }).open(settings)
+  t.after(() => far.close())
+  const maxBytes = 8 << 20
+  let reads = 0
+  for (let offset = 0; offset < backlogRecords(backlog); reads++) {
+    const records = await far.readBatches('scanned', 0, { offset, maxBytes, takesTurns: true })
+    ok(records.length > 0 && records.length <= 2 * maxBytes, `${records.length} bytes`)
+    for (const header of batchesIn(records)) {
+      equal(header.baseOffset, offset)
+      verifyBatch(records, header)
+      offset = header.lastOffset + 1
+    }
+  }
+  ok(requests.filter(api => api === 'FetchRequest').length > reads)
+  await run('mirror create scanned --link far')
+  await arrives(backlog)
+  await run('verify scanned --link far')
 })

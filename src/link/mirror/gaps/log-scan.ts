@@ -15,7 +15,7 @@ export interface AuditedCopies extends BothCopies {
 
 const chunkBytes = 1024 * 1024
 /** An upper bound. The source reads less on a slow line. */
-const sourceChunkBytes = 4 * 1024 * 1024
+const sourceChunkBytes = 16 * 1024 * 1024
 /** How often a scan follows a source that grew and was compacted while it was read. */
 const extensionsMax = 32
 
@@ -37,11 +37,7 @@ export class LogScan {
 
   /** The mirror's batches from an offset on. */
   mirror(from: number): AsyncGenerator<ReadBatch, undefined> {
-    return this.#batches(from, this.mirrorEnd, async offset => {
-      // A cached read completes without returning to the event loop.
-      if (offset > from) await yieldThread()
-      return await this.copies.log.readBatches({ offset, maxBytes: chunkBytes })
-    })
+    return this.#batches(from, this.mirrorEnd, offset => this.copies.log.readBatches({ offset, maxBytes: chunkBytes }))
   }
 
   /** What the source still has of the offsets that are already mirrored. */
@@ -80,7 +76,7 @@ export class LogScan {
   #source(from: number, to: number): AsyncGenerator<ReadBatch, undefined> {
     const { source, sourceTopic, partition, signal } = this.copies
     return this.#batches(Math.max(from, this.sourceStart), to, async offset => {
-      const range = { offset, maxBytes: sourceChunkBytes, takesTurns: true, signal }
+      const range = { offset, maxBytes: sourceChunkBytes, takesTurns: true, endOffset: to, signal }
       const bytes = await source.readBatches(sourceTopic, partition, range)
       this.sourceBytes += bytes.length
       return bytes
@@ -92,6 +88,7 @@ export class LogScan {
     to: number,
     read: (offset: number) => Promise<Buffer>,
   ): AsyncGenerator<ReadBatch, undefined> {
+    let uninterruptedBytes = 0
     for (let next = from; next < to; ) {
       this.copies.signal?.throwIfAborted()
       const offset = next
@@ -103,6 +100,11 @@ export class LogScan {
         verifyBatch(buffer, header)
         yield { header, buffer }
         next = header.lastOffset + 1
+        // Neither a large response nor a cached read returns to the event loop.
+        uninterruptedBytes += header.sizeBytes
+        if (uninterruptedBytes < chunkBytes) continue
+        uninterruptedBytes = 0
+        await yieldThread()
       }
       if (next === offset) throw new Error(`a read at offset ${offset} returned no complete batch`)
     }

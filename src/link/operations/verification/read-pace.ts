@@ -2,7 +2,7 @@
 import { type Clock, sleep } from '../../../core/clock.ts'
 
 const readBytesMin = 512 * 1024
-const readBytesMax = 4 * 1024 * 1024
+const readBytesMax = 16 * 1024 * 1024
 
 export class ReadPace {
   readonly #clock: Clock
