@@ -1,9 +1,11 @@
 /** A partition that a Kafka broker leads, read over the network: what its leader lets others read, and whether it was compacted. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { BrokerClient } from '../../client/broker-client.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
 import { FakeBrokers } from './fakes/fake-brokers.ts'
 import { KafkaBrokerLog } from './kafka-broker-log.ts'
 
@@ -49,7 +51,7 @@ function scene(batches: readonly Buffer[], policy = 'delete') {
   })
   const client = new BrokerClient(brokers)
   const placed = { leader: 2, leaderEpoch: 4 }
-  return { client, open: () => KafkaBrokerLog.open({ topic: 'orders', partition: 0, placed, client }) }
+  return { brokers, client, open: () => KafkaBrokerLog.open({ topic: 'orders', partition: 0, placed, client }) }
 }
 
 interface ListOffsets {
@@ -83,4 +85,12 @@ test('it counts as compacted where its policy says so and something is missing i
     ],
     [7, 0, 0],
   )
+})
+
+test('a broker that has lost the leadership causes a conflict', async () => {
+  const { brokers, open } = scene([batchAt(0, 3)])
+  const log = await open()
+  const partitions = [{ partitionIndex: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, timestamp: -1n, offset: -1n }]
+  brokers.answers.set(2, { ListOffsetsRequest: () => ({ topics: [{ name: 'orders', partitions }] }) })
+  await rejects(log.refresh(), { name: 'MirrorLogConflict', message: /NOT_LEADER_OR_FOLLOWER/ })
 })

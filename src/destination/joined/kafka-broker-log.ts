@@ -6,7 +6,8 @@
 import type { BrokerClient } from '../../client/broker-client.ts'
 import { hasErrorCode } from '../../client/broker-error.ts'
 import type { ProducerState } from '../../client/partition-requests.ts'
-import type { KafkaLog, MirrorLogState, OpenTransaction } from '../../link/ports/index.ts'
+import { messageOf } from '../../core/errors.ts'
+import { type KafkaLog, MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
 import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
@@ -65,7 +66,7 @@ export class KafkaBrokerLog implements KafkaLog {
       if (producer.transactionStart !== undefined)
         await client.abortTransaction(placed.leader, { topic, partition, producer }).catch(error => {
           // The release aborts the transaction after it has removed the missing replicas.
-          if (!hasErrorCode(error, ErrorCode.NOT_ENOUGH_REPLICAS)) throw error
+          if (!hasErrorCode(error, ErrorCode.NOT_ENOUGH_REPLICAS)) rethrow(error)
         })
     this.#state = await stateOf(this.#o)
     this.#producers = await producersOf(this.#o)
@@ -101,10 +102,10 @@ export class KafkaBrokerLog implements KafkaLog {
 
 async function stateOf({ client, placed, topic, partition }: KafkaBrokerLogOptions): Promise<MirrorLogState> {
   const { leader, leaderEpoch } = placed
-  const logStartOffset = await client.logStart(leader, topic, partition)
+  const logStartOffset = await client.logStart(leader, topic, partition).catch(rethrow)
   const highWatermark = await client.highWatermark(leader, topic, partition).catch(error => {
     // A leader that was elected below min.insync.replicas withholds its high watermark until a replica returns (KIP-207).
-    if (!hasErrorCode(error, ErrorCode.OFFSET_NOT_AVAILABLE)) throw error
+    if (!hasErrorCode(error, ErrorCode.OFFSET_NOT_AVAILABLE)) rethrow(error)
     return client.logEnd(leader, topic, partition)
   })
   const isEmpty = logStartOffset === highWatermark
@@ -112,4 +113,9 @@ async function stateOf({ client, placed, topic, partition }: KafkaBrokerLogOptio
 }
 
 const producersOf = ({ client, placed, topic, partition }: KafkaBrokerLogOptions): Promise<ProducerState[]> =>
-  client.producerStates(placed.leader, topic, partition)
+  client.producerStates(placed.leader, topic, partition).catch(rethrow)
+
+/** A leader change is a conflict, as it is for the log of a node. */
+function rethrow(error: unknown): never {
+  throw hasErrorCode(error, ErrorCode.NOT_LEADER_OR_FOLLOWER) ? new MirrorLogConflict(messageOf(error)) : error
+}

@@ -1,8 +1,10 @@
 /** Mirrors whose partitions two nodes lead: what the link coordinator decides reaches both, and what both know is told. */
-import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-world.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
+import { MirrorLogConflict } from '../ports/index.ts'
 
 /** A mirror of two partitions, one on each node, with 3 records each. */
 async function mirroring(): Promise<TwoNodes> {
@@ -83,6 +85,41 @@ test('a failover that cannot reach the other node says so and goes on when it ca
   const [row] = await alter(nodes, 'failover')
   match(row?.errorMessage ?? '', /stop fetching.*node 2 does not answer/)
   nodes.silent.clear()
+  await nodes.advance(1000)
+  equal(nodes.engines[1].describeMirror('west', 'orders').status, 'STOPPED')
+  await nodes.stop()
+})
+
+/** Reading the transactions of partition 1 fails this often, as if its leader had changed. */
+function changeLeader(nodes: TwoNodes, times: number): void {
+  const log = nodes.cluster.topicNamed('orders')?.logs[1]
+  ok(log)
+  let left = times
+  log.openTransactions = () => {
+    if (left-- > 0) throw new MirrorLogConflict('orders-1 is led by 1 now')
+    return []
+  }
+}
+
+test('a failover succeeds if a partition changes its leader meanwhile', async () => {
+  const nodes = await mirroring()
+  changeLeader(nodes, 2)
+  const failedOver = alter(nodes, 'failover')
+  for (let poll = 0; poll < 2; poll++) await nodes.advance(50)
+  const [row] = await failedOver
+  equal(row?.errorMessage, null)
+  equal(nodes.engines[1].describeMirror('west', 'orders').status, 'STOPPED')
+  await nodes.stop()
+})
+
+test('a failover reports a leader conflict that lasts', async () => {
+  const nodes = await mirroring()
+  changeLeader(nodes, Number.POSITIVE_INFINITY)
+  const failedOver = alter(nodes, 'failover')
+  await nodes.advance(3000)
+  const [row] = await failedOver
+  match(row?.errorMessage ?? '', /accepted but has not finished.*orders-1 is led by 1 now/)
+  changeLeader(nodes, 0)
   await nodes.advance(1000)
   equal(nodes.engines[1].describeMirror('west', 'orders').status, 'STOPPED')
   await nodes.stop()

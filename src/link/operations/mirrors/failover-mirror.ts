@@ -26,6 +26,9 @@ import { awaitClosedSource, type TakeOver, withdrawalOutlook, withdrawReverse } 
 
 type Context = StopContext & Pick<OperationContext, 'operations' | 'incidents'>
 
+/** How long the nodes may take to agree on a new leader. */
+const leaderChangeMs = 3000
+
 /** How a failover was asked for. */
 export interface FailoverOptions extends MirrorActionOptions<'failover'> {
   readonly phases: Phases
@@ -97,7 +100,9 @@ export async function continueStop(context: Context, id: MirrorId, phase: Phase)
     return phase.barrier()
   }
   try {
-    const { record, endOffsets, ...report } = await stopMirror(context, id, { ...phase, begin })
+    const { record, endOffsets, ...report } = await acrossLeaderChanges(context, phase, () =>
+      stopMirror(context, id, { ...phase, begin }),
+    )
     return { ...resultOf(record.stopPoints, endOffsets), ...report }
   } catch (error) {
     // The topic may have been deleted meanwhile: then its mirror is gone, and that is the answer.
@@ -105,6 +110,20 @@ export async function continueStop(context: Context, id: MirrorId, phase: Phase)
     const reason = error instanceof MirrorLogConflict ? `the log is in use: ${error.message}` : messageOf(error)
     const verb = record.stopping?.verb ?? 'failover'
     throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, verb, step, reason }, error)
+  }
+}
+
+/** Repeats a stop whose partitions change their leader meanwhile, as they do after the restart of a node. */
+async function acrossLeaderChanges<T>({ clock }: Context, phase: Phase, stop: () => Promise<T>): Promise<T> {
+  let untilMs: number | undefined
+  for (;;) {
+    try {
+      return await stop()
+    } catch (error) {
+      untilMs ??= clock.monotonicMs() + leaderChangeMs
+      if (!(error instanceof MirrorLogConflict) || clock.monotonicMs() >= untilMs) throw error
+    }
+    await phase.poll()
   }
 }
 
