@@ -10,8 +10,10 @@ const COLOURS = { DEBUG: 'gray', INFO: 'green', WARN: 'yellow', ERROR: 'red' } a
 
 /** Writes lines to `out` that are severe enough for `levels`, which may change at any time. */
 export function nodeLogger(options: { levels: LoggerLevels; out: NodeJS.WriteStream }): Logger {
+  // JSON omits the message of an Error.
+  const serializers = { error: (error: unknown) => (error instanceof Error ? error.message : error) }
   // What is written is decided before pino sees it.
-  const settings = { level: 'debug', base: null, timestamp: pino.stdTimeFunctions.isoTime }
+  const settings = { level: 'debug', base: null, serializers, timestamp: pino.stdTimeFunctions.isoTime }
   const target = options.out.isTTY
     ? pino(settings, readableLines(options.out))
     : pino(settings, pino.destination({ fd: 1, sync: true }))
