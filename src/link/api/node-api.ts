@@ -51,3 +51,8 @@ export interface ClusterNodes {
   /** Ends calls that are under way; nothing is asked after it. */
   close(): void
 }
+
+/** Another node did not respond to a call. */
+export class NodeUnreachable extends Error {
+  override readonly name = 'NodeUnreachable'
+}

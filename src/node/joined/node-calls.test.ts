@@ -130,6 +130,10 @@ test('what goes wrong at the other node, or on the way there, names the node', a
   const { calls } = await scene(t)
   await rejects(calls.engine(1002).reports(), /node 1002 \(http:.*\): the disk is gone/)
   await rejects(calls.engine(1001 + 2).reports(), /node 1003 \(http:/)
+  await rejects(calls.engine(1003).reports(), {
+    name: 'NodeUnreachable',
+    message: /is not responding: (?!fetch failed)/,
+  })
   await rejects(calls.engine(1).reports(), /broker 1 is not a Lockstep node/)
 })
 

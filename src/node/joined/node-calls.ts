@@ -5,7 +5,14 @@ import { messageOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { nodeCallBatches } from '../../destination/joined/node-call-batches.ts'
 import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
-import type { ClusterNodes, FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../../link/api/node-api.ts'
+import {
+  type ClusterNodes,
+  type FetchingHold,
+  type MirrorRef,
+  type NodeEngine,
+  NodeUnreachable,
+  type PartitionReport,
+} from '../../link/api/node-api.ts'
 import { NotLinkCoordinator } from '../../link/ports/index.ts'
 import { lockstepNode, lockstepNodes, restUrlOf } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
@@ -127,7 +134,9 @@ export class NodeCalls implements ClusterNodes {
       })
       return (await answer.json()) as CallAnswer<N>
     } catch (error) {
-      throw new Error(`node ${nodeId} (${restUrlOf(node)}): ${messageOf(error)}`, { cause: error })
+      // `fetch` reports a network error as the cause of its own.
+      const reason = messageOf((error instanceof TypeError && error.cause) || error)
+      throw new NodeUnreachable(`node ${nodeId} (${restUrlOf(node)}) is not responding: ${reason}`, { cause: error })
     }
   }
 }

@@ -228,6 +228,9 @@ test('a failover succeeds while the other node is proposing epochs', { skip }, a
 test('either node is killed: the other one mirrors everything, and coordinates', { skip }, async () => {
   await mirrored('parcels')
   await second.kill()
+  const [refused] = await links[0].ask('promote', ['parcels'])
+  strictEqual(refused?.error_code, 50003)
+  match(refused.error_message ?? '', /leader is unavailable: node 1002 .* is not responding: .*\. Retry/)
   await fill('parcels')
   await assertNoLag('parcels', 2 * COUNT, [links[0]])
   await second.start()

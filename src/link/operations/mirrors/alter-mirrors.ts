@@ -1,11 +1,13 @@
 /** A verb on many mirrors: chooses them by names or pattern, one row per topic; one failure does not stop the rest. */
+
 import { RE2JS } from 're2js'
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import type { AlterMirrorRow, MirrorLagView, MirrorSelection, MirrorVerb } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { NotLinkCoordinator } from '../../ports/index.ts'
+import { NodeUnreachable } from '../../api/node-api.ts'
+import { MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import { Phases } from '../../state/phases.ts'
@@ -154,6 +156,10 @@ async function outcome(context: OperationContext, id: MirrorId, request: Plan): 
     const result = await actions[request.verb][request.validateOnly ? 'preview' : 'run'](context, id, request)
     return { errorCode: null, errorMessage: null, ...result }
   } catch (error) {
+    if (error instanceof NodeUnreachable || error instanceof MirrorLogConflict) {
+      const errorMessage = `A partition leader is unavailable: ${error.message}. Retry when it is back or replaced.`
+      return { errorCode: 50003, errorMessage, partitions: [], openTransactions: 0 }
+    }
     const known = error instanceof OperationalError ? error : undefined
     // Nothing that goes wrong with one topic may hide what was done with the others.
     if (!known) context.logger.error('a mirror action failed', { verb: request.verb, topic: id.mirrorTopic, error })
