@@ -17,6 +17,7 @@ const FRESH_MS = 10_000
 
 interface Known {
   readonly report: PartitionReport
+  readonly node: number
   readonly atMs: number
 }
 
@@ -39,9 +40,9 @@ export class NodeReports {
     return known && this.#o.clock.monotonicMs() - known.atMs <= FRESH_MS ? known.report : undefined
   }
 
-  told(reports: readonly PartitionReport[]): void {
+  told(node: number, reports: readonly PartitionReport[]): void {
     const atMs = this.#o.clock.monotonicMs()
-    for (const report of reports) this.#known.set(nameOf(report.topicId, report.partition), { report, atMs })
+    for (const report of reports) this.#known.set(nameOf(report.topicId, report.partition), { report, node, atMs })
   }
 
   /** Asks all nodes again and again; idempotent. */
@@ -76,9 +77,11 @@ export class NodeReports {
   async #ask(nodes: ClusterNodes, node: number): Promise<void> {
     try {
       const reports = await nodes.engine(node).reports()
-      if (this.#timer) this.told(reports)
+      if (this.#timer) this.told(node, reports)
       this.#troubles.delete(node)
     } catch (error) {
+      // A lag of 0 from before a crash would hide the records that the source has received since.
+      for (const [name, known] of this.#known) if (known.node === node) this.#known.delete(name)
       const trouble = messageOf(error)
       if (this.#troubles.get(node) !== trouble)
         this.#o.logger.warn('could not fetch the metrics of another node', { node, trouble })

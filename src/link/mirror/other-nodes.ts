@@ -30,8 +30,7 @@ export class OtherNodes {
     const { nodes, position } = this.#o
     if (!nodes) return
     const decided = position()
-    const stopped = nodes.leading(mirror.topicId).map(node => nodes.engine(node).stopFetching(mirror, decided))
-    this.#told(await Promise.all(stopped))
+    await this.#call(nodes.leading(mirror.topicId), node => nodes.engine(node).stopFetching(mirror, decided))
   }
 
   /** Nothing is fetched by other nodes from when it resolves until `release` is called. */
@@ -50,8 +49,7 @@ export class OtherNodes {
     }
     try {
       const hold = { id, leaseMs: LEASE_MS }
-      const held = leaders.map(node => nodes?.engine(node).holdFetching(mirror, position(), hold) ?? [])
-      this.#told(await Promise.all(held))
+      if (nodes) await this.#call(leaders, node => nodes.engine(node).holdFetching(mirror, position(), hold))
     } catch (error) {
       release()
       throw error
@@ -59,8 +57,8 @@ export class OtherNodes {
     return { release, lasts: () => leaders.length === 0 || clock.monotonicMs() < untilMs }
   }
 
-  #told(answers: readonly (readonly PartitionReport[])[]): void {
-    for (const reports of answers) this.reports.told(reports)
+  async #call(nodes: readonly number[], call: (node: number) => Promise<readonly PartitionReport[]>): Promise<void> {
+    await Promise.all(nodes.map(async node => this.reports.told(node, await call(node))))
   }
 }
 

@@ -59,6 +59,18 @@ test('the coordinator tells what the other node says of its partitions, for as l
   await nodes.stop()
 })
 
+test('the lag of a node that stops responding is unknown from the first failed request on', async () => {
+  const nodes = await mirroring()
+  await nodes.advance(2000)
+  nodes.silent.add(2)
+  await nodes.advance(2000)
+  deepEqual(
+    nodes.engines[1].describeMirror('west', 'orders').lags.map(({ lag }) => lag),
+    [0, null],
+  )
+  await nodes.stop()
+})
+
 // The other node would have gone on for as long as it had not read that the mirror stops, behind the recorded stop point.
 test('a failover waits until the other node has heard of it, and records what that has mirrored until then', async () => {
   const nodes = await mirroring()

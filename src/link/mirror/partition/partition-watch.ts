@@ -51,7 +51,7 @@ export class PartitionWatch {
     return this.#o.figures.partition
   }
 
-  /** Has nothing happened for so long that the source should be asked whether it is ahead? Called once per period. */
+  /** True if the source's end offset is needed: nothing has happened for long, or an audit runs. Called once per period. */
   look(): boolean {
     const { figures, pipeline, clock } = this.#o
     const nowMs = clock.monotonicMs()
@@ -66,7 +66,7 @@ export class PartitionWatch {
     if (hasMoved || !pipeline.isWanted) this.#goesOn()
     else if (isReported || figures.isAuditing || this.#isAtTheEnd()) this.excuse()
     else this.#idleMs += passedMs
-    return this.#idleMs >= this.#patienceMs
+    return figures.isAuditing || this.#idleMs >= this.#patienceMs
   }
 
   /** Not now: something else explains it, or the source does not answer. */
@@ -76,7 +76,10 @@ export class PartitionWatch {
 
   /** What the source says about its end after `look` was true. Does not wait for anything. */
   judge(sourceEnd: number): void {
-    const { figures, pipeline, report } = this.#o
+    const { figures, pipeline, report, clock } = this.#o
+    // No fetch response updates the lag during an audit.
+    if (figures.isAuditing && sourceEnd >= 0) figures.lag.seen(sourceEnd, clock.monotonicMs())
+    if (figures.isAuditing || this.#idleMs < this.#patienceMs) return
     const logEnd = figures.logState()?.logEndOffset
     if (logEnd === undefined || logEnd !== this.#logEnd || !pipeline.isWanted) return this.excuse()
     if (sourceEnd <= logEnd) return this.#goesOn()
