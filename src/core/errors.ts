@@ -55,3 +55,6 @@ export function errorFactory<T extends ErrorTable>(table: T) {
 
 /** The text of anything thrown, for logs and reasons. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+
+/** The text of a failed `fetch`, whose own message is only "fetch failed". The network error is its cause. */
+export const fetchFailureOf = (error: unknown): string => messageOf((error instanceof Error && error.cause) || error)

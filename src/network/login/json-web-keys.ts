@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from 'jose'
 import type { Clock } from '../../core/clock.ts'
-import { messageOf } from '../../core/errors.ts'
+import { fetchFailureOf, messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { readUserText } from '../../core/user-file.ts'
 
@@ -38,7 +38,7 @@ export function jsonWebKeys(source: KeySource): JWTVerifyGetKey {
     await keys.reload().catch(error => {
       const backoffMs = Math.min(source.retryBackoffMaxMs, source.retryBackoffMs * 2 ** Math.min(++failures, 20))
       retryAtMs = Math.max(retryAtMs, startMs + backoffMs)
-      throw new Error(`the keys at ${url} cannot be loaded: ${messageOf(error.cause ?? error)}`, { cause: error })
+      throw new Error(`the keys at ${url} cannot be loaded: ${fetchFailureOf(error)}`, { cause: error })
     })
     failures = 0
     refreshAtMs = clock.monotonicMs() + source.refreshMs

@@ -1,5 +1,5 @@
 /** The REST calls that the demo makes, to one node, as a user could; called by the demo's scenes. */
-import { messageOf } from '../../core/errors.ts'
+import { fetchFailureOf } from '../../core/errors.ts'
 import type { AlterMirrorsAnswer, MirrorData } from '../../rest/schemas/mirrors.ts'
 import { DemoError, DemoRefusal } from './demo-error.ts'
 
@@ -71,8 +71,7 @@ export class NodeRest {
       })
       text = await answer.text()
     } catch (error) {
-      const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error
-      throw new DemoError(`the node at ${this.origin} is not responding: ${messageOf(cause)}`)
+      throw new DemoError(`the node at ${this.origin} is not responding: ${fetchFailureOf(error)}`)
     }
     if (answer.ok) return text === '' ? undefined : JSON.parse(text)
     const { message, hint } = errorBody(text)

@@ -1,7 +1,7 @@
 /** Calls of the link coordinator to other Lockstep nodes of its cluster: to their REST, signed as requests that are passed on, with the term in which it coordinates. Made by the start of a joined node. */
 
 import { mapBounded } from '../../core/bounded-work.ts'
-import { messageOf } from '../../core/errors.ts'
+import { fetchFailureOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { nodeCallBatches } from '../../destination/joined/node-call-batches.ts'
 import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
@@ -134,8 +134,7 @@ export class NodeCalls implements ClusterNodes {
       })
       return (await answer.json()) as CallAnswer<N>
     } catch (error) {
-      // `fetch` reports a network error as the cause of its own.
-      const reason = messageOf((error instanceof TypeError && error.cause) || error)
+      const reason = fetchFailureOf(error)
       throw new NodeUnreachable(`node ${nodeId} (${restUrlOf(node)}) is not responding: ${reason}`, { cause: error })
     }
   }

@@ -107,7 +107,7 @@ export class Backfill {
     buffer.add(first)
     // Read-ahead stops at the high watermark, so a lower one limits the read.
     const estimatedEnd = buffer.position + Math.floor((maxBytes - buffer.bytes) / backlog.bytesPerOffset)
-    const highWatermark = Math.min(first.highWatermark, endOffset ?? estimatedEnd, estimatedEnd)
+    const highWatermark = Math.min(first.highWatermark, endOffset ?? Number.POSITIVE_INFINITY, estimatedEnd)
     if (!isLarge({ ...backlog, highWatermark }, buffer.position)) return undefined
     this.#window.observeRoundTrip(roundTripMs)
     const ended = new AbortController()
