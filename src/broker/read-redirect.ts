@@ -12,8 +12,11 @@ export interface ConsumerRead {
   readonly rack: string
 }
 
+/** The `preferred_read_replica` of a Fetch response that names no replica. */
+export const NO_REPLICA = -1
+
 export interface ReadRedirect {
-  /** Id of the broker to read from; undefined = read here. */
+  /** Id of the broker to read from; `NO_REPLICA` = respond without records and without a redirect; undefined = read here. */
   replicaFor(read: ConsumerRead): number | undefined
 }
 

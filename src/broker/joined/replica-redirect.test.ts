@@ -1,5 +1,5 @@
 /** Which broker a consumer is sent to, and who is served here all the same. */
-import { deepStrictEqual, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTopics } from '../../controller/local/create-topics.ts'
 import { after, clusterOf, newTopic, ownBroker, topicDefaults } from '../../controller/local/fakes/cluster-images.ts'
@@ -9,6 +9,7 @@ import { LOCKSTEP_LISTENER } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
 import { MetadataRecordType as T } from '../../protocol/metadata-records/registry.ts'
 import { testClient } from '../fakes/test-node.ts'
+import { NO_REPLICA } from '../read-redirect.ts'
 import { ReplicaRedirect } from './replica-redirect.ts'
 
 const endpoint = (name: string, port: number) => ({ name, host: 'h', port, securityProtocol: 0 })
@@ -43,7 +44,7 @@ function reader(options: { rack?: string } = {}) {
   if (!topic) throw new Error('no topic')
   const read = (partition = 0, client = testClient()) =>
     redirect.replicaFor({ image: now, topic, partition, client, rack: options.rack ?? '' })
-  return { clock, read }
+  return { clock, read, redirect }
 }
 
 test('consumers are spread over in-sync Java brokers that they can reach', () => {
@@ -59,12 +60,31 @@ test('a broker of the rack of the client comes first, and any other is better th
   deepStrictEqual(new Set([0, 1, 2, 3].map(partition => far.read(partition))), new Set([1, 2]))
 })
 
-test('whoever comes back at once is served for a minute, then sent away once more', async () => {
+test('one more fetch after a redirect gets no records and no second redirect, and is not counted as served', () => {
+  const { read, redirect } = reader()
+  const client = testClient()
+  ok([1, 2].includes(read(0, client) ?? NO_REPLICA))
+  strictEqual(read(0, client), NO_REPLICA)
+  deepStrictEqual(redirect.figures, { redirected: 1, served: 0 })
+})
+
+test('a client that ignores redirects is served even if it fetches only every few seconds', async () => {
+  const { clock, read } = reader()
+  const client = testClient()
+  for (let empty = 0; empty < 2; empty++) {
+    read(0, client)
+    await clock.advance(4900)
+  }
+  strictEqual(read(0, client), undefined)
+})
+
+test('a client that keeps fetching here is served for a minute, then redirected again', async () => {
   const { clock, read } = reader()
   const client = testClient()
   const replica = read(0, client)
   strictEqual(typeof replica, 'number')
   await clock.advance(100)
+  strictEqual(read(0, client), NO_REPLICA)
   strictEqual(read(0, client), undefined)
   strictEqual(typeof read(1, client), 'number')
   strictEqual(read(0), replica, 'another connection')
@@ -72,6 +92,7 @@ test('whoever comes back at once is served for a minute, then sent away once mor
   strictEqual(read(0, client), undefined)
   await clock.advance(2000)
   strictEqual(read(0, client), replica)
+  strictEqual(read(0, client), NO_REPLICA)
   strictEqual(read(0, client), undefined)
 })
 

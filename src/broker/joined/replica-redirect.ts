@@ -1,28 +1,37 @@
 /**
- * Sends consumers to in-sync Java brokers (KIP-392), so that a Lockstep node replicates and does not serve. Whoever comes back at
- * once does not follow, or could not: it is served here for a while. Made by node/ for a joined broker.
+ * Sends consumers to in-sync Java brokers (KIP-392), so that a Lockstep node replicates and does not serve. A client that keeps
+ * fetching here does not follow, or could not: it is served here for a while. Made by node/ for a joined broker.
  */
 import type { Clock } from '../../core/clock.ts'
 import { isActiveBroker, isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { BrokerImage } from '../../metadata/metadata-image.ts'
 import type { ClientContext } from '../../network/request-handler.ts'
 import { addressOf } from '../endpoints.ts'
-import type { ConsumerRead, ReadRedirect } from '../read-redirect.ts'
+import { type ConsumerRead, NO_REPLICA, type ReadRedirect } from '../read-redirect.ts'
 
 /** A client that follows stays away for its `metadata.max.age.ms`, minutes. */
 const ASKED_AGAIN_MS = 5000
-/** For which a client that does not follow is served, before it is sent away once more: one empty answer. */
+/** For which a client that does not follow is served, before it is sent away once more. */
 const SERVED_MS = 60_000
 
-interface Asked {
-  redirectedAtMs: number
-  servedUntilMs: number
+type Step = 'redirect' | 'withhold' | 'serve'
+
+/**
+ * The response to a client that fetches the same partition again. librdkafka follows a redirect, but can include the partition in one
+ * more fetch, whose records it discards. A second redirect would make it back off, so that fetch gets an empty response.
+ */
+const STEP_AFTER: Readonly<Record<Step, Step>> = { redirect: 'withhold', withhold: 'serve', serve: 'serve' }
+
+interface LastStep {
+  readonly step: Step
+  /** A fetch after this time is redirected again. */
+  readonly untilMs: number
 }
 
 export class ReplicaRedirect implements ReadRedirect {
   readonly #clock: Clock
   /** By connection, then by partition. */
-  readonly #asked = new WeakMap<ClientContext, Map<string, Asked>>()
+  readonly #lastSteps = new WeakMap<ClientContext, Map<string, LastStep>>()
 
   #redirected = 0
   #served = 0
@@ -33,12 +42,14 @@ export class ReplicaRedirect implements ReadRedirect {
 
   replicaFor(read: ConsumerRead): number | undefined {
     const chosen = chosenOf(readableReplicas(read), read)
-    if (!chosen || !this.#follows(read)) {
-      this.#served++
-      return undefined
+    const step = chosen && this.#nextStep(read)
+    if (step === 'withhold') return NO_REPLICA
+    if (step === 'redirect') {
+      this.#redirected++
+      return chosen?.id
     }
-    this.#redirected++
-    return chosen.id
+    this.#served++
+    return undefined
   }
 
   /** Since the start: how often a consumer was sent away from a partition, and how often one was to be served here. */
@@ -46,20 +57,16 @@ export class ReplicaRedirect implements ReadRedirect {
     return { redirected: this.#redirected, served: this.#served }
   }
 
-  /** Is the client to be sent away? Remembers that it was. */
-  #follows({ client, topic, partition }: ConsumerRead): boolean {
+  #nextStep({ client, topic, partition }: ConsumerRead): Step {
     const now = this.#clock.monotonicMs()
-    const ofClient = this.#asked.get(client) ?? new Map<string, Asked>()
-    this.#asked.set(client, ofClient)
+    const ofClient = this.#lastSteps.get(client) ?? new Map<string, LastStep>()
+    this.#lastSteps.set(client, ofClient)
     const key = `${topic.id}:${partition}`
-    const asked = ofClient.get(key)
-    if (asked && now < asked.servedUntilMs) return false
-    if (asked && now - asked.redirectedAtMs < ASKED_AGAIN_MS) {
-      asked.servedUntilMs = now + SERVED_MS
-      return false
-    }
-    ofClient.set(key, { redirectedAtMs: now, servedUntilMs: Number.NEGATIVE_INFINITY })
-    return true
+    const last = ofClient.get(key)
+    const step = last && now < last.untilMs ? STEP_AFTER[last.step] : 'redirect'
+    if (step === 'serve' && last?.step === 'serve') return step
+    ofClient.set(key, { step, untilMs: now + (step === 'serve' ? SERVED_MS : ASKED_AGAIN_MS) })
+    return step
   }
 }
 

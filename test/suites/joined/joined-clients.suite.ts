@@ -57,6 +57,15 @@ for (const { name, needs, reader } of readers)
     strictEqual(served, before.served)
   })
 
+// librdkafka repeats a redirected partition in its next fetch in about one read of ten.
+test('kcat is never served by the node in many reads', { skip: skipWithout('java', 'kcat') }, async () => {
+  const on = await stage()
+  const before = await on.reads()
+  for (let read = 0; read < 50; read++)
+    strictEqual((await kcatReader.read(on.node, TOPIC, 'read_committed')).length, RECORDS)
+  strictEqual((await on.reads()).served, before.served)
+})
+
 const groupReaders: readonly { reader: GroupReader; needs: readonly Tool[] }[] = [
   { reader: kcatGroupReader, needs: ['java', 'kcat'] },
   { reader: confluentGroupReader, needs: ['java', 'python'] },
@@ -123,6 +132,7 @@ test('who does not follow is served, and so is whoever speaks an old version', {
     const first = await ask(12)
     ok([1, 2].includes(first.sentTo))
     strictEqual(first.bytes, 0)
+    deepStrictEqual(await ask(12), { sentTo: -1, bytes: 0 })
     const again = await ask(12)
     strictEqual(again.sentTo, -1)
     ok(again.bytes > 0)
