@@ -54,7 +54,11 @@ export function errorFactory<T extends ErrorTable>(table: T) {
 }
 
 /** The text of anything thrown, for logs and reasons. */
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+export function messageOf(error: unknown): string {
+  // A connection to a host with several addresses fails with an AggregateError that has no message.
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join(', ')
+  return error instanceof Error ? error.message : String(error)
+}
 
 /** The text of a failed `fetch`, whose own message is only "fetch failed". The network error is its cause. */
 export const fetchFailureOf = (error: unknown): string => messageOf((error instanceof Error && error.cause) || error)

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { messageOf } from '../core/errors.ts'
+import { fetchFailureOf } from '../core/errors.ts'
 import { restError } from './errors.ts'
 import { clientOf } from './login.ts'
 import type { ForwardedRequest, Forwarding } from './ports.ts'
@@ -76,6 +76,6 @@ async function passOn(
     }
     return reply.send(answer.body ? Readable.fromWeb(answer.body as ReadableStream) : null)
   } catch (error) {
-    throw restError('COORDINATOR_UNREACHABLE', { nodeId: to.nodeId, reason: messageOf(error) })
+    throw restError('COORDINATOR_UNREACHABLE', { nodeId: to.nodeId, reason: fetchFailureOf(error) })
   }
 }

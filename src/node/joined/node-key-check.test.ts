@@ -62,4 +62,5 @@ test('no file beside another node, and a node that does not answer, are warnings
   server.closeAllConnections()
   await new Promise(resolve => server.close(resolve))
   match((await check(theirs)).warning ?? '', /could not compare secret keys with node 1002/)
+  match((await check(theirs)).warning ?? '', /: (?!fetch failed)[^:]+(:\d+)?$/)
 })

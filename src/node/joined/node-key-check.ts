@@ -1,6 +1,6 @@
 /** Have the Lockstep nodes of a cluster the same `lockstep.secret.key.file`? Another node is sent a signed request; asked by `--check`, and told in the log at the start. */
 import { systemClock } from '../../core/clock.ts'
-import { messageOf } from '../../core/errors.ts'
+import { fetchFailureOf, messageOf } from '../../core/errors.ts'
 import { type LockstepNode, lockstepNodes, restUrlOf } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { type Forwarding, nodeCallPath } from '../../rest/ports.ts'
@@ -57,7 +57,7 @@ async function askNode(other: LockstepNode, forwarding: Pick<Forwarding, 'vouch'
     }
   } catch (error) {
     return {
-      warning: `could not compare secret keys with node ${brokerId} at ${restUrlOf(other)}: ${messageOf(error)}`,
+      warning: `could not compare secret keys with node ${brokerId} at ${restUrlOf(other)}: ${fetchFailureOf(error)}`,
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Completes `GET /nodes` with the readiness of the other nodes. The metadata only shows that they send heartbeats. */
-import { messageOf } from '../../core/errors.ts'
+import { fetchFailureOf } from '../../core/errors.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Forwarding } from '../../rest/ports.ts'
 
@@ -28,6 +28,6 @@ async function whyNotReady({ restUrl }: NodeView, http: Pick<Forwarding, 'send'>
     const { reasons } = (await response.json()) as { readonly reasons?: readonly string[] }
     return response.ok ? undefined : (reasons?.join('; ') ?? `/readyz returned ${response.status}`)
   } catch (error) {
-    return `its REST API cannot be reached at ${restUrl}: ${messageOf(error)}`
+    return `its REST API cannot be reached at ${restUrl}: ${fetchFailureOf(error)}`
   }
 }

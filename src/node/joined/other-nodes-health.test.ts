@@ -1,0 +1,12 @@
+/** The health of other nodes in `GET /nodes`. */
+import { deepStrictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { NodeView } from '../../rest/cluster-ports.ts'
+import { withOtherNodesHealth } from './other-nodes-health.ts'
+
+test('a node whose REST API cannot be reached is unhealthy, with the network error', async () => {
+  const node = { nodeId: 1002, health: 'HEALTHY', restUrl: 'http://west:8090' } as NodeView
+  const send = () => Promise.reject(new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') }))
+  const healthMessage = 'its REST API cannot be reached at http://west:8090: connect ECONNREFUSED'
+  deepStrictEqual(await withOtherNodesHealth([node], 1001, { send }), [{ ...node, health: 'UNHEALTHY', healthMessage }])
+})
