@@ -217,6 +217,22 @@ test('a tombstone that expires between the audit and its fetch is restored', asy
   equal(contents(), '0:a=1 2:b=1 3:a= 4:c=1')
 })
 
+test('a partition shows which source offset its audit is reading, until the audit ends', async t => {
+  const mirrored = [data(0, 'a=1'), data(1, 'b=1')]
+  const { world, source, resume } = await paused(t, mirrored)
+  await resume([...mirrored, data(3, 'c=1')])
+  const reason = () => world.engine.describeMirror('west', 'orders').lags[0]?.reason
+  const shown = new Map<number, unknown>()
+  source.from = offset => {
+    shown.set(offset, reason())
+    return source.batches.find(batch => batch.readBigInt64BE() >= offset) ?? Buffer.alloc(0)
+  }
+  await world.mirrorAll()
+  for (const offset of [0, 1])
+    match(String(shown.get(offset)), new RegExp(`^checking whether .* \\(reading source offset ${offset}\\)$`))
+  equal(reason(), null)
+})
+
 test('a large partition is not audited at every gap, and still loses no tombstone', async t => {
   const large = data(0, `large=${'x'.repeat(5 << 20)}`)
   const { world, source, resume, contents } = await paused(t, [large, data(1, 'a=1'), data(2, 'b=1')], {

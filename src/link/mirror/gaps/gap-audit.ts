@@ -17,6 +17,7 @@ export interface AuditRequest {
   /** Time since the mirror last had everything. Null if this process has not seen that. */
   readonly lagMs: number | null
   readonly nowMs: number
+  readonly onSourceRead: (offset: number) => void
 }
 
 export interface AuditResult {
@@ -32,6 +33,7 @@ const slackMs = 60_000
 
 export async function auditGaps(copies: AuditedCopies, request: AuditRequest): Promise<AuditResult> {
   const scan = new LogScan(copies, (await askBounds(copies)).earliest, request.fetched)
+  scan.onSourceRead = request.onSourceRead
   const last = await lastTimestamp(copies)
   const ageMs = request.lagMs ?? request.nowMs - Number(last ?? 0n)
   const search = async (mayHaveExpired: boolean): Promise<Pick<AuditResult, 'markers' | 'tombstones'>> => {

@@ -162,6 +162,9 @@ export class GapGuard {
         deleteRetentionMs,
         lagMs: figures.lagsAt(clock.monotonicMs()).lagMs,
         nowMs: clock.nowMs(),
+        onSourceRead: offset => {
+          figures.auditOffset = offset
+        },
       })
     })
     const { markers, tombstones, timestamp, scan } = result
@@ -188,6 +191,7 @@ export class GapGuard {
       return await audits.run(bytes, copies.signal, audit)
     } finally {
       figures.isAuditing = false
+      figures.auditOffset = undefined
     }
   }
 

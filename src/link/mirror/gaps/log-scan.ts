@@ -25,6 +25,8 @@ export class LogScan {
   readonly mirrorEnd: number
   /** Bytes read from the source so far. */
   sourceBytes = 0
+  /** Called with the offset of each read from the source. */
+  onSourceRead: ((offset: number) => void) | undefined
   readonly #fetched: Buffer
 
   /** `fetched` holds the verified batches that are about to be appended. */
@@ -76,6 +78,7 @@ export class LogScan {
   #source(from: number, to: number): AsyncGenerator<ReadBatch, undefined> {
     const { source, sourceTopic, partition, signal } = this.copies
     return this.#batches(Math.max(from, this.sourceStart), to, async offset => {
+      this.onSourceRead?.(offset)
       const range = { offset, maxBytes: sourceChunkBytes, takesTurns: true, endOffset: to, signal }
       const bytes = await source.readBatches(sourceTopic, partition, range)
       this.sourceBytes += bytes.length

@@ -40,6 +40,8 @@ export class PartitionFigures {
   stall: { readonly logEnd: number; readonly message: string } | undefined
   /** The partition waits while it is compared with its source. */
   isAuditing = false
+  /** The source offset that the comparison is reading. */
+  auditOffset: number | undefined
   /** How often a trouble was met. */
   troublesSeen = 0
   #trouble: string | undefined
@@ -68,7 +70,10 @@ export class PartitionFigures {
 
   /** The trouble, or else that nothing moves although there is none. */
   get reason(): string | undefined {
-    if (this.isAuditing) return 'checking whether the source removed markers or tombstones before they were mirrored'
+    if (this.isAuditing) {
+      const progress = this.auditOffset === undefined ? '' : ` (reading source offset ${this.auditOffset})`
+      return `checking whether the source removed markers or tombstones before they were mirrored${progress}`
+    }
     const log = this.logState()
     const stall = this.stall?.logEnd === log?.logEndOffset ? this.stall?.message : undefined
     return this.trouble ?? (log && minIsrProblem(log)) ?? stall
