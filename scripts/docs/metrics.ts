@@ -2,8 +2,10 @@
 
 import { joinedImage, lockstepBroker } from '../../src/metadata/fakes/joined-images.ts'
 import { coordinatorMetrics } from '../../src/node/coordinator-metrics.ts'
+import { clientMetrics } from '../../src/node/joined/joined-broker.ts'
 import { membershipMetrics } from '../../src/node/joined/membership-metrics.ts'
 import { placementMetrics } from '../../src/node/joined/placement-metrics.ts'
+import { cleanerMetrics } from '../../src/node/log-cleaning.ts'
 import { nodeMetrics } from '../../src/node/node-metrics.ts'
 import { quotaMetrics } from '../../src/node/quota-metrics.ts'
 import { shareMetrics } from '../../src/node/share-metrics.ts'
@@ -49,6 +51,19 @@ export async function metricFamilies(): Promise<MetricFamily[]> {
       replicas: { problems: () => [], damagedTotal: 0 },
     }),
     quotaMetrics({ figures: () => ({ requests: 0, ms: 0 }) }),
+    clientMetrics(() => ({ redirected: 0, served: 0, forwarded: 0 })),
+    cleanerMetrics({
+      figures: {
+        uncleanable: [{ partition: '', reason: '' }],
+        dirtiestRatio: 0,
+        overdueMsMax: 0,
+        msSinceLastLook: 0,
+        passes: 0,
+        bytesRead: 0,
+        bytesWritten: 0,
+        recordsRemoved: 0,
+      },
+    }),
   ]
   const texts = await Promise.all(sources.map(source => source.text()))
   return [...linkMetricRows, ...families(texts.join('\n'))]
@@ -70,6 +85,8 @@ export async function metricsPage(): Promise<Page> {
       'src/node/joined/membership-metrics.ts',
       'src/node/quota-metrics.ts',
       'src/node/storage-health.ts',
+      'src/node/joined/joined-broker.ts',
+      'src/node/log-cleaning.ts',
     ],
     body: [
       'The REST listener serves these metrics at `/metrics` in the Prometheus text format, together with the standard process metrics (`process_*`: CPU time, memory, file descriptors) and Node.js metrics (`nodejs_*`: event loop lag, heap, garbage collection).',

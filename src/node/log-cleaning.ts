@@ -54,7 +54,7 @@ const textOf = ({ image, brokerId, file }: LogCleaningOptions, name: string): st
   effectiveBrokerConfig(name, configLayers(image(), { brokerId, file })) ?? ''
 
 /** What the cleaner does, for /metrics. */
-function cleanerMetrics(cleaner: LogCleaner<Replica>): MetricsSource {
+export function cleanerMetrics(cleaner: Pick<LogCleaner<Replica>, 'figures'>): MetricsSource {
   const registry = new Registry()
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `lockstep_log_cleaner_${name}`, help, labelNames, registers: [registry] })

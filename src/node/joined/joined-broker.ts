@@ -43,7 +43,7 @@ export function joinedCluster({
   return { cluster, metrics: clientMetrics(() => ({ ...readRedirect.figures, forwarded })) }
 }
 
-function clientMetrics(
+export function clientMetrics(
   figures: () => { readonly redirected: number; readonly served: number; readonly forwarded: number },
 ): MetricsSource {
   const registry = new Registry()
