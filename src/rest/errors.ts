@@ -93,7 +93,8 @@ export const restErrors = {
     retriable: true,
     message: (d: { nodeId: number; reason: string }) =>
       `the request to the link coordinator, node ${d.nodeId}, failed: ${d.reason}`,
-    hint: () => 'try again in a moment',
+    hint: () =>
+      'try again; another node takes over when the broker session of a stopped coordinator expires. If none does, check `lockstep node list`',
   },
   BODY_INVALID: {
     status: 400,
