@@ -40,6 +40,13 @@ export class NodeReports {
     return known && this.#o.clock.monotonicMs() - known.atMs <= FRESH_MS ? known.report : undefined
   }
 
+  /** Why the last request to a node that leads a partition of the topic failed; undefined = none did. */
+  leaderTrouble(topicId: Uuid): string | undefined {
+    if (this.#troubles.size === 0) return undefined
+    const node = this.#o.nodes?.leading(topicId).find(leader => this.#troubles.has(leader))
+    return node === undefined ? undefined : this.#troubles.get(node)
+  }
+
   told(node: number, reports: readonly PartitionReport[]): void {
     const atMs = this.#o.clock.monotonicMs()
     for (const report of reports) this.#known.set(nameOf(report.topicId, report.partition), { report, node, atMs })
@@ -57,13 +64,17 @@ export class NodeReports {
     this.#timer = undefined
     this.#known.clear()
     await Promise.all(this.#asking.values())
+    this.#troubles.clear()
   }
 
   #look(nodes: ClusterNodes): void {
     this.#timer = this.#o.clock.after(PERIOD_MS, () => this.#look(nodes))
     const nowMs = this.#o.clock.monotonicMs()
     for (const [name, { atMs }] of this.#known) if (nowMs - atMs > FRESH_MS) this.#known.delete(name)
-    for (const node of nodes.all()) {
+    const active = nodes.all()
+    // A node that was fenced starts without its old error when it returns.
+    for (const node of this.#troubles.keys()) if (!active.includes(node)) this.#troubles.delete(node)
+    for (const node of active) {
       // A node that is slow to answer is not asked twice.
       if (this.#asking.has(node)) continue
       this.#asking.set(

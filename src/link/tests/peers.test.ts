@@ -71,6 +71,24 @@ test('the lag of a node that stops responding is unknown from the first failed r
   await nodes.stop()
 })
 
+test('a mirror and its link show that a leading node does not respond, until it does', async () => {
+  const nodes = await mirroring()
+  const shown = () => [
+    nodes.engines[1].describeMirror('west', 'orders').reason,
+    nodes.engines[1].describeLink('west').troubledMirrors,
+  ]
+  deepEqual(shown(), [null, 0])
+  nodes.silent.add(2)
+  await nodes.advance(2000)
+  const [reason, troubled] = shown()
+  match(String(reason), /^the state of a partition is unknown: .*node 2/)
+  equal(troubled, 1)
+  nodes.silent.clear()
+  await nodes.advance(2000)
+  deepEqual(shown(), [null, 0])
+  await nodes.stop()
+})
+
 // The other node would have gone on for as long as it had not read that the mirror stops, behind the recorded stop point.
 test('a failover waits until the other node has heard of it, and records what that has mirrored until then', async () => {
   const nodes = await mirroring()

@@ -17,7 +17,7 @@ export interface Live {
   readonly runtime: LinkRuntime | undefined
   /** What runs of it on this node. */
   readonly topic: MirrorTopic | undefined
-  /** What the leader of each partition says is wrong with it; nothing of one that has not been heard of lately. */
+  /** What the leader of each partition says is wrong with it, or why the leader does not report. */
   readonly troubles: readonly Pick<PartitionReport, 'reason' | 'silentMs'>[]
 }
 
@@ -28,13 +28,17 @@ type Figures = PartitionFigures | PartitionReport
 
 export function liveOf(context: LagParts, record: MirrorRecord): Live {
   const nowMs = context.clock.monotonicMs()
-  const troubles = figuresOf(context, record)
-    .filter(figures => figures !== undefined)
-    .map(figures => {
-      if (!(figures instanceof PartitionFigures)) return figures
-      const { reason = null, silentSinceMs } = figures
-      return { reason, silentMs: silentSinceMs === undefined ? null : nowMs - silentSinceMs }
-    })
+  const leaderTrouble = context.nodes.reports.leaderTrouble(record.topicId)
+  const unreported = {
+    reason: leaderTrouble ? `the state of a partition is unknown: ${leaderTrouble}` : null,
+    silentMs: null,
+  }
+  const troubles = figuresOf(context, record).map(figures => {
+    if (figures === undefined) return unreported
+    if (!(figures instanceof PartitionFigures)) return figures
+    const { reason = null, silentSinceMs } = figures
+    return { reason, silentMs: silentSinceMs === undefined ? null : nowMs - silentSinceMs }
+  })
   return { runtime: context.runtime(record.linkId), topic: runningTopic(context, record), troubles }
 }
 
