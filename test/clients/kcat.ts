@@ -27,7 +27,7 @@ async function kcat(args: readonly string[], input = ''): Promise<string> {
   return stdout
 }
 
-export const kcatReader: ClientReader = {
+const readerWith = (settings: readonly string[]): ClientReader => ({
   name: 'kcat',
   hidesNullHeaders: true,
   read: async ({ bootstrap, login }, topic, isolation) => {
@@ -46,12 +46,18 @@ export const kcatReader: ClientReader = {
       '-J',
       ...properties,
       ...sizes,
+      ...settings,
       ...securedWith(login),
     ])
     const lines = printed.split('\n').filter(line => line !== '')
     return inOrder(lines.map(line => placed(JSON.parse(line))))
   },
-}
+})
+
+export const kcatReader = readerWith([])
+
+/** Reports the given librdkafka version to brokers, whichever is installed. */
+export const kcatReaderAs = (version: string): ClientReader => readerWith(['-X', `client.software.version=${version}`])
 
 function placed({ partition, offset, ts: timestamp, headers = [], key, payload: value }: KcatMessage) {
   const pairs = Array.from({ length: headers.length / 2 }, (_, index): [string, string] => [

@@ -60,6 +60,24 @@ test('a broker of the rack of the client comes first, and any other is better th
   deepStrictEqual(new Set([0, 1, 2, 3].map(partition => far.read(partition))), new Set([1, 2]))
 })
 
+for (const [name, version, isServed] of [
+  ['librdkafka', '1.9.2', true],
+  ['librdkafka', '2.0.2', true],
+  ['librdkafka', 'v2.1.0-RC3', true],
+  ['confluent-kafka-go', '1.8.2', true],
+  ['confluent-kafka-python', '2.2.0-rdkafka-2.0.2', true],
+  ['librdkafka', '2.1.1', false],
+  ['librdkafka', '2.10.0', false],
+  ['confluent-kafka-javascript', '1.0.0-librdkafka-2.6.1', false],
+  ['librdkafka', 'v2.0.9-rdkafka-ruby-v0.15.0-librdkafka-v2.3.0', false],
+  ['kgo', '1.18.0', false],
+  ['apache-kafka-java', '4.3.1', false],
+] as const)
+  test(`${name} ${version} is ${isServed ? 'served, because it mishandles redirects' : 'redirected'}`, () => {
+    const client = { ...testClient(), clientSoftware: { name, version } }
+    strictEqual(reader().read(0, client) === undefined, isServed)
+  })
+
 test('one more fetch after a redirect gets no records and no second redirect, and is not counted as served', () => {
   const { read, redirect } = reader()
   const client = testClient()

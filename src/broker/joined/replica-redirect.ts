@@ -42,7 +42,7 @@ export class ReplicaRedirect implements ReadRedirect {
 
   replicaFor(read: ConsumerRead): number | undefined {
     const chosen = chosenOf(readableReplicas(read), read)
-    const step = chosen && this.#nextStep(read)
+    const step = chosen && !mishandlesRedirects(read.client) && this.#nextStep(read)
     if (step === 'withhold') return NO_REPLICA
     if (step === 'redirect') {
       this.#redirected++
@@ -68,6 +68,18 @@ export class ReplicaRedirect implements ReadRedirect {
     ofClient.set(key, { step, untilMs: now + (step === 'serve' ? SERVED_MS : ASKED_AGAIN_MS) })
     return step
   }
+}
+
+/**
+ * librdkafka before 2.1.0 waits for a stopped preferred replica until its lease expires, after five minutes, and 2.1.0 can crash
+ * when a lease expires. Its bindings report its version either as their own or after `rdkafka-`.
+ */
+function mishandlesRedirects({ clientSoftware }: ClientContext): boolean {
+  if (!clientSoftware) return false
+  const { name, version } = clientSoftware
+  const parts = version.split('rdkafka-')
+  const isLibrdkafka = parts.length > 1 || /^(librdkafka|confluent-kafka-(go|dotnet))$/.test(name)
+  return isLibrdkafka && /^v?(1\.|2\.0\.|2\.1\.0)/.test(parts.at(-1) ?? '')
 }
 
 /** In the order of the replicas: members of the ISR have everything below the high watermark. */

@@ -1,5 +1,6 @@
 /** Clients of every kind that know only the Lockstep node of an Apache Kafka cluster: they read its mirrors from the Kafka brokers, work in groups, administer, and stay across a promote. */
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
 import { after, test } from 'node:test'
 import type { BrokerConnection } from '../../../src/network/broker-connection.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
@@ -21,7 +22,7 @@ import {
   platformaticGroupReader,
 } from '../../clients/group-reader.ts'
 import { javaReader } from '../../clients/java.ts'
-import { kcatReader } from '../../clients/kcat.ts'
+import { kcatReader, kcatReaderAs } from '../../clients/kcat.ts'
 import { eventually } from '../../eventually.ts'
 import { JavaError } from '../../java/driver.ts'
 import { skipWithout, type Tool } from '../../requirements.ts'
@@ -38,7 +39,7 @@ function stage(): Promise<ClientsStage> {
 
 const readers: readonly { name: string; needs: readonly Tool[]; reader: (on: ClientsStage) => ClientReader }[] = [
   { name: 'Java', needs: ['java'], reader: ({ java }) => javaReader(java) },
-  { name: 'kcat', needs: ['java', 'kcat'], reader: () => kcatReader },
+  { name: 'kcat', needs: ['java', 'kcat'], reader: () => kcatReaderAs('2.1.1') },
   { name: 'confluent-kafka', needs: ['java', 'python'], reader: () => confluentReader },
 ]
 
@@ -62,18 +63,30 @@ test('kcat is never served by the node in many reads', { skip: skipWithout('java
   const on = await stage()
   const before = await on.reads()
   for (let read = 0; read < 50; read++)
-    strictEqual((await kcatReader.read(on.node, TOPIC, 'read_committed')).length, RECORDS)
+    strictEqual((await kcatReaderAs('2.1.1').read(on.node, TOPIC, 'read_committed')).length, RECORDS)
   strictEqual((await on.reads()).served, before.served)
 })
 
-const groupReaders: readonly { reader: GroupReader; needs: readonly Tool[] }[] = [
-  { reader: kcatGroupReader, needs: ['java', 'kcat'] },
+// Once redirected, it would read nothing for five minutes if that broker stopped.
+test('librdkafka 2.0.2 is served by the node', { skip: skipWithout('java', 'kcat') }, async () => {
+  const on = await stage()
+  const before = await on.reads()
+  const expected = await kcatReader.read(on.source, TOPIC, 'read_committed')
+  deepStrictEqual(await kcatReaderAs('2.0.2').read(on.node, TOPIC, 'read_committed'), expected)
+  const { redirected, served } = await on.reads()
+  strictEqual(redirected, before.redirected)
+  ok(served > before.served)
+})
+
+/** `mayBeServed`: whether the client is redirected depends on the installed version. */
+const groupReaders: readonly { reader: GroupReader; needs: readonly Tool[]; mayBeServed?: true }[] = [
+  { reader: kcatGroupReader, needs: ['java', 'kcat'], mayBeServed: true },
   { reader: confluentGroupReader, needs: ['java', 'python'] },
   { reader: kafkaJsGroupReader, needs: ['java'] },
   { reader: platformaticGroupReader, needs: ['java'] },
 ]
 
-for (const { reader, needs } of groupReaders)
+for (const { reader, needs, mayBeServed } of groupReaders)
   test(`${reader.name} reads a mirror in a group of the Kafka brokers that it found through the node`, {
     skip: skipWithout(...needs),
   }, async () => {
@@ -82,7 +95,8 @@ for (const { reader, needs } of groupReaders)
     const before = await on.reads()
     const seen = await reader.read({ bootstrap: on.node.bootstrap, topic: TOPIC, group, count: RECORDS })
     strictEqual(new Set(seen).size, RECORDS)
-    ok((await on.reads()).redirected > before.redirected)
+    const { redirected, served } = await on.reads()
+    ok(redirected > before.redirected || (mayBeServed && served > before.served))
   })
 
 for (const protocol of ['classic', 'consumer'])
@@ -140,6 +154,20 @@ test('who does not follow is served, and so is whoever speaks an old version', {
     deepStrictEqual(await ask(4), again)
   })
   ok((await on.reads()).served > 0)
+})
+
+test('the reference lists every Lockstep metric that a joined or a standalone node serves', { skip }, async () => {
+  const { node, source } = await stage()
+  const reference = await readFile(new URL('../../../docs/generated/metrics.md', import.meta.url), 'utf8')
+  for (const { rest } of [node, source]) {
+    const { body } = await rest.request('GET', '/metrics')
+    const names = String(body).match(/(?<=^# TYPE )lockstep_\S+/gm) ?? []
+    ok(names.length > 0)
+    deepStrictEqual(
+      names.filter(name => !reference.includes(`\`${name}\``)),
+      [],
+    )
+  }
 })
 
 test('offsets by time are those of the source', { skip }, async () => {
