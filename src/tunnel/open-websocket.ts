@@ -14,6 +14,9 @@ export interface WebSocketOptions {
   readonly signal: AbortSignal
 }
 
+/** The node does not know the link, but may not have read it yet. */
+export class LinkNotKnownYet extends SourceError {}
+
 const KEEP_ALIVE_MS = 60_000
 const ERROR_BODY_CHARS_MAX = 2000
 const failureByStatus: Readonly<Record<number, SourceFailure>> = { 401: 'login', 403: 'authorization', 429: 'login' }
@@ -41,8 +44,9 @@ export async function openWebSocket(server: string, options: WebSocketOptions, t
     return socket
   } catch (error) {
     socket.terminate()
+    const Failure = error instanceof LinkNotKnownYet ? LinkNotKnownYet : SourceError
     const { failure, message } = timeout.aborted ? new SourceError('timeout', 'timed out') : failureOf(error as Error)
-    throw new SourceError(failure, `cannot open a tunnel to ${server}: ${basic?.redact(message) ?? message}`)
+    throw new Failure(failure, `cannot open a tunnel to ${server}: ${basic?.redact(message) ?? message}`)
   }
 }
 
@@ -69,7 +73,8 @@ function failureOf(error: NodeJS.ErrnoException): SourceError {
 async function refusalOf(response: IncomingMessage): Promise<SourceError> {
   const { statusCode = 0 } = response
   const detail = (await restMessageOf(response).catch(() => undefined)) ?? CHECK_LISTENER
-  return new SourceError(failureByStatus[statusCode] ?? 'protocol', printableLine(`HTTP ${statusCode}: ${detail}`))
+  const Failure = statusCode === 404 && response.headers['retry-after'] ? LinkNotKnownYet : SourceError
+  return new Failure(failureByStatus[statusCode] ?? 'protocol', printableLine(`HTTP ${statusCode}: ${detail}`))
 }
 
 async function restMessageOf(response: IncomingMessage): Promise<string | undefined> {

@@ -8,6 +8,7 @@ import { mostTelling, sourceErrorOf } from '../source/source-error-of.ts'
 import type { DestinationStatus } from './control-channel.ts'
 import { DestinationNode, type NodeOptions } from './destination-node.ts'
 import { LocalCluster, type LocalEnvironment } from './local-cluster.ts'
+import { LinkNotKnownYet } from './open-websocket.ts'
 
 /** The interval at which the source cluster is checked and missing connections are opened. */
 const ROUND_MS = { initialMs: 250, maxMs: 5000 }
@@ -118,13 +119,30 @@ export async function checkOutbound(settings: OutboundSettings, environment: Loc
   const options = nodeOptions(settings, environment, done.signal)
   try {
     const sourceClusterId = await options.local.refresh()
-    const { status } = await bootstrap(settings.remote.bootstrapServers, options)
+    const { status } = await onceLinkIsKnown(() => bootstrap(settings.remote.bootstrapServers, options), options)
     checkSource(sourceClusterId, status)
-    await Promise.all(status.nodes.map(server => DestinationNode.connect(server, options)))
+    await Promise.all(
+      status.nodes.map(server => onceLinkIsKnown(() => DestinationNode.connect(server, options), options)),
+    )
     return status.clusterId
   } finally {
     done.abort()
     await options.local.close()
+  }
+}
+
+/** Repeats `connect`, up to the connection timeout, while a node may not have read the destination's link yet. */
+async function onceLinkIsKnown<T>(connect: () => Promise<T>, { settings, clock, signal }: NodeOptions): Promise<T> {
+  const deadlineMs = clock.monotonicMs() + settings.remote.connectTimeoutMs
+  for (;;) {
+    try {
+      return await connect()
+    } catch (error) {
+      // The error of several bootstrap servers has the most telling one as its cause.
+      const mayAppear = [error, (error as Error).cause].some(one => one instanceof LinkNotKnownYet)
+      if (!mayAppear || clock.monotonicMs() >= deadlineMs) throw error
+      await sleep(clock, ROUND_MS.initialMs, signal)
+    }
   }
 }
 

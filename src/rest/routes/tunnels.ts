@@ -31,7 +31,11 @@ export function tunnelRoutes(app: RestApp, context: RestContext): void {
     const head = upgrades.get(request.raw)
     if (!head) throw restError('TUNNEL_NEEDS_WEBSOCKET', undefined)
     const tunnel = tunnels.get(request.params.link)
-    if (!tunnel) throw restError('INBOUND_LINK_NOT_FOUND', request.params)
+    if (!tunnel) {
+      // A joined node reads a new link after the coordinator has acknowledged it.
+      if (context.forwarding || !context.engine.ready) reply.header('retry-after', '1')
+      throw restError('INBOUND_LINK_NOT_FOUND', request.params)
+    }
     reply.hijack()
     server.handleUpgrade(request.raw, request.socket, head, socket => {
       socket.on('error', () => socket.terminate())
