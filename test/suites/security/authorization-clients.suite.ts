@@ -67,7 +67,8 @@ interface ToolOutcome {
 
 /** Kafka's kafka-acls; ACLs come in no order. */
 async function aclTool(bootstrap: string, user: User, ...args: string[]): Promise<string[]> {
-  const config = join(folder, `${user}.properties`)
+  // Both clusters are asked at once, and a tool must not read a file that the other call is rewriting.
+  const config = join(await mkdtemp(join(folder, 'tool-')), `${user}.properties`)
   await writeProperties(config, loginOf(user))
   const { status, out, err } = await java.call<ToolOutcome>('run-tool', {
     tool: 'org.apache.kafka.tools.AclCommand',
