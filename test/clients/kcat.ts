@@ -56,8 +56,10 @@ const readerWith = (settings: readonly string[]): ClientReader => ({
 
 export const kcatReader = readerWith([])
 
-/** Reports the given librdkafka version to brokers, whichever is installed. */
-export const kcatReaderAs = (version: string): ClientReader => readerWith(['-X', `client.software.version=${version}`])
+/** Arguments that report the given librdkafka version to brokers, whichever is installed. */
+export const reportingVersion = (version: string): string[] => ['-X', `client.software.version=${version}`]
+
+export const kcatReaderAs = (version: string): ClientReader => readerWith(reportingVersion(version))
 
 function placed({ partition, offset, ts: timestamp, headers = [], key, payload: value }: KcatMessage) {
   const pairs = Array.from({ length: headers.length / 2 }, (_, index): [string, string] => [
@@ -94,9 +96,10 @@ export async function readGroupWithKcat(reading: {
   group: string
   count: number
   security?: ClientSecurity
+  args?: readonly string[]
 }): Promise<string[]> {
   const settings = ['-X', 'auto.offset.reset=earliest', '-X', 'fetch.wait.max.ms=50']
-  const properties = [...settings, ...securedWith(reading.security)]
+  const properties = [...settings, ...securedWith(reading.security), ...(reading.args ?? [])]
   const printed = await kcat([
     '-b',
     reading.bootstrap,

@@ -18,11 +18,10 @@ import {
   confluentGroupReader,
   type GroupReader,
   kafkaJsGroupReader,
-  kcatGroupReader,
   platformaticGroupReader,
 } from '../../clients/group-reader.ts'
 import { javaReader } from '../../clients/java.ts'
-import { kcatReader, kcatReaderAs } from '../../clients/kcat.ts'
+import { kcatReader, kcatReaderAs, readGroupWithKcat, reportingVersion } from '../../clients/kcat.ts'
 import { eventually } from '../../eventually.ts'
 import { JavaError } from '../../java/driver.ts'
 import { skipWithout, type Tool } from '../../requirements.ts'
@@ -78,15 +77,19 @@ test('librdkafka 2.0.2 is served by the node', { skip: skipWithout('java', 'kcat
   ok(served > before.served)
 })
 
-/** `mayBeServed`: whether the client is redirected depends on the installed version. */
-const groupReaders: readonly { reader: GroupReader; needs: readonly Tool[]; mayBeServed?: true }[] = [
-  { reader: kcatGroupReader, needs: ['java', 'kcat'], mayBeServed: true },
+const redirectedKcat: GroupReader = {
+  name: 'kcat',
+  read: reading => readGroupWithKcat({ ...reading, args: reportingVersion('2.1.1') }),
+}
+
+const groupReaders: readonly { reader: GroupReader; needs: readonly Tool[] }[] = [
+  { reader: redirectedKcat, needs: ['java', 'kcat'] },
   { reader: confluentGroupReader, needs: ['java', 'python'] },
   { reader: kafkaJsGroupReader, needs: ['java'] },
   { reader: platformaticGroupReader, needs: ['java'] },
 ]
 
-for (const { reader, needs, mayBeServed } of groupReaders)
+for (const { reader, needs } of groupReaders)
   test(`${reader.name} reads a mirror in a group of the Kafka brokers that it found through the node`, {
     skip: skipWithout(...needs),
   }, async () => {
@@ -95,8 +98,7 @@ for (const { reader, needs, mayBeServed } of groupReaders)
     const before = await on.reads()
     const seen = await reader.read({ bootstrap: on.node.bootstrap, topic: TOPIC, group, count: RECORDS })
     strictEqual(new Set(seen).size, RECORDS)
-    const { redirected, served } = await on.reads()
-    ok(redirected > before.redirected || (mayBeServed && served > before.served))
+    ok((await on.reads()).redirected > before.redirected)
   })
 
 for (const protocol of ['classic', 'consumer'])
