@@ -42,7 +42,7 @@ export class ReplicaRedirect implements ReadRedirect {
 
   replicaFor(read: ConsumerRead): number | undefined {
     const chosen = chosenOf(readableReplicas(read), read)
-    const step = chosen && !mishandlesRedirects(read.client) && this.#nextStep(read)
+    const step = !chosen || mishandlesRedirects(read.client) ? 'serve' : this.#nextStep(read)
     if (step === 'withhold') return NO_REPLICA
     if (step === 'redirect') {
       this.#redirected++
