@@ -145,7 +145,7 @@ export class MirrorWriter {
   /** Appends a reset marker for each of these producers that is not reset yet. */
   async resetProducers(producerIds: readonly bigint[]): Promise<void> {
     await this.#write(async () => {
-      const { log, leaderEpoch, settings } = this.#partition
+      const { log, leaderEpoch } = this.#partition
       const pending = new Set(producerIds)
       for (const producer of log.producers()) if (!hasProducerState(producer)) pending.delete(producer.producerId)
       const timestamp = BigInt(this.#context.clock.nowMs())
@@ -153,7 +153,7 @@ export class MirrorWriter {
       for (let from = 0; from < ids.length; from += MARKERS_PER_APPEND) {
         const endOffset = log.logEndOffset
         const markerOf = (producerId: bigint, index: number): Buffer =>
-          buildResetMarker({ producerId, offset: endOffset + index, timestamp, leaderEpoch }, settings)
+          buildResetMarker({ producerId, offset: endOffset + index, timestamp, leaderEpoch })
         const markers = Buffer.concat(ids.slice(from, from + MARKERS_PER_APPEND).map(markerOf))
         await log.appendMirror(markers, { leaderEpoch, expectedEndOffset: endOffset })
         this.#partition.appended(markers.length)

@@ -201,9 +201,7 @@ export class FakeMirrorLog implements MirrorLog {
     for (const producerId of producerIds)
       await this.#process.effect('append reset marker', () => {
         const { logEndOffset: offset, leaderEpoch } = this.#partition
-        this.#partition.append(
-          buildResetMarker({ producerId, offset, timestamp: 0n, leaderEpoch }, { compacts: false }),
-        )
+        this.#partition.append(buildResetMarker({ producerId, offset, timestamp: 0n, leaderEpoch }))
       })
   }
 

@@ -12,13 +12,19 @@ export const hasProducerState = (producer: { readonly producerEpoch: number }): 
   producer.producerEpoch !== NO_EPOCH
 
 /**
- * The log cleaner empties a marker that ends no transaction after `delete.retention.ms`. A replica that is created
- * later would then rebuild the source's producer state. The cleaner respects a delete horizon that is already set.
+ * The marker has a delete horizon whatever the topic's cleanup policy, which can change later. To add a horizon, Kafka's
+ * cleaner would rebuild the batch, fail on epoch -1 and never clean the partition again. The horizon is far away, because
+ * a replica that is created after the marker's removal would rebuild the source's producer state.
  */
 export function buildResetMarker(
   marker: Pick<EndMarkerInput, 'producerId' | 'offset' | 'timestamp' | 'leaderEpoch'>,
-  topic: { readonly compacts: boolean },
 ): Buffer {
-  const reset: EndMarkerInput = { ...marker, type: 'abort', producerEpoch: NO_EPOCH, coordinatorEpoch: NO_EPOCH }
-  return buildEndMarker(topic.compacts ? { ...reset, deleteHorizon: marker.timestamp + CENTURY_MS } : reset)
+  const deleteHorizon = marker.timestamp + CENTURY_MS
+  return buildEndMarker({
+    ...marker,
+    type: 'abort',
+    producerEpoch: NO_EPOCH,
+    coordinatorEpoch: NO_EPOCH,
+    deleteHorizon,
+  })
 }
