@@ -64,6 +64,14 @@ const tools = {
     has: () => runs('unshare', ['--net', '--mount', 'sh', '-c', 'ip link add type veth && nft list ruleset']),
     what: 'hosts behind a firewall: network namespaces need root on Linux, with ip and nft on the PATH',
   },
+  containers: {
+    has: () => runs('unshare', ['--pid', '--net', '--fork', '--kill-child', '--mount-proc', 'true']),
+    what: 'two containers on one volume: PID namespaces need root on Linux, with unshare on the PATH',
+  },
+  flock: {
+    has: () => runs('sh', ['-c', 'command -v flock']),
+    what: 'the directory lock of musl systems: flock is not on the PATH',
+  },
   zsh: { has: () => runs('zsh', ['--version']), what: 'completion in zsh: zsh is not on the PATH' },
   fish: { has: () => runs('fish', ['--version']), what: 'completion in fish: fish is not on the PATH' },
   promtool: {

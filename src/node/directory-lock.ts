@@ -1,27 +1,63 @@
-/** One node per data directory: a `.lock` file that names the process which holds it. Taken over when that process is gone. */
-import { mkdir, open, readFile, rm } from 'node:fs/promises'
+/** One process per data directory: a kernel lock on the `.lock` file, which also names the process that holds it. */
+import { closeSync, constants, fstatSync, ftruncateSync, openSync, readFileSync, statSync, writeSync } from 'node:fs'
+import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { messageOf } from '../core/errors.ts'
+import { tryLockFile } from './file-lock.ts'
 
 /** Locks the directory (created if absent); resolves to the function that unlocks it. Rejects if another process holds it. */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
   await mkdir(directory, { recursive: true })
   const path = join(directory, '.lock')
-  const own = await identityOf(process.pid)
   for (;;) {
+    // Not a FileHandle: the garbage collector would close it, and so release the lock.
+    const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT)
+    let isHeld = false
     try {
-      const file = await open(path, 'wx')
-      await file.writeFile(own)
-      await file.close()
-      return () => rm(path, { force: true })
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+      await acquire(descriptor, directory)
+      // The previous holder may have removed the file after it was opened here. A lock on that file excludes no process.
+      isHeld = isFileAt(path, descriptor)
+    } finally {
+      if (!isHeld) closeSync(descriptor)
     }
-    const holder = await readFile(path, 'utf8').catch(() => '')
-    const pid = Number(holder.split(' ')[0])
-    if (pid > 0 && isAlive(pid) && (await identityOf(pid)) === holder)
-      throw new Error(`the data directory ${directory} is in use by process ${pid}`)
-    await rm(path, { force: true })
+    if (isHeld) return unlocker(path, descriptor)
   }
+}
+
+async function acquire(descriptor: number, directory: string): Promise<void> {
+  const isLocked = await tryLockFile(descriptor).catch(error => {
+    throw new Error(`cannot lock the data directory ${directory}, which must support file locks: ${messageOf(error)}`)
+  })
+  const holder = readFileSync(descriptor, 'utf8')
+  const pid = Number(holder.split(' ')[0])
+  const own = await identityOf(process.pid)
+  const inUse = (by: string): Error =>
+    new Error(`the data directory ${directory} is in use by ${by}. Stop that process, or use another directory`)
+  const isVisible = pid > 0 && isAlive(pid) && (await identityOf(pid)) === holder
+  // Earlier releases take no kernel lock, so only the file's content shows that such a node is running.
+  if (isVisible && (!isLocked || holder !== own)) throw inUse(`process ${pid}`)
+  if (!isLocked) throw inUse(pid > 0 ? `process ${pid} of another container or host` : 'a Kafka broker or another node')
+  ftruncateSync(descriptor)
+  writeSync(descriptor, own, 0)
+}
+
+function unlocker(path: string, descriptor: number): () => Promise<void> {
+  let unlocked: Promise<void> | undefined
+  const unlock = async (): Promise<void> => {
+    try {
+      // The file is removed while it is still locked. Afterwards it could be the next holder's.
+      if (isFileAt(path, descriptor)) await rm(path, { force: true })
+    } finally {
+      closeSync(descriptor)
+    }
+  }
+  return () => (unlocked ??= unlock())
+}
+
+function isFileAt(path: string, descriptor: number): boolean {
+  const opened = fstatSync(descriptor, { bigint: true })
+  const named = statSync(path, { bigint: true, throwIfNoEntry: false })
+  return named?.dev === opened.dev && named.ino === opened.ino
 }
 
 function isAlive(pid: number): boolean {

@@ -3,8 +3,8 @@ import { readFile, readlink, stat } from 'node:fs/promises'
 
 /**
  * The machine boot, the process namespace and the directory itself. Holding the lock proves that an earlier process
- * of the same scope has ended. It proves nothing about another container or a copy of the directory. Returns undefined
- * on systems that do not report these.
+ * of the same scope has ended. It proves nothing about a copy of the directory, or about another container, whose
+ * process may be of a release that takes no kernel lock. Returns undefined on systems that do not report these.
  */
 export async function lockScope(directory: string): Promise<string | undefined> {
   try {
