@@ -14,8 +14,9 @@ import type { ReplayedTopic } from './replayed-topic.ts'
 /** Bytes read at a time while replaying. */
 const readBytes = 1024 * 1024
 
-/** How long an append waits for the in-sync replicas. */
-const replicationTimeoutMs = 30_000
+/** How long an append waits for the in-sync replicas. By default, a follower that hangs leaves the ISR after 30 seconds. */
+const replicationTimeoutMs = 35_000
+const blockerCheckMs = 500
 
 export interface LedTopicOptions {
   readonly replayed: ReplayedTopic
@@ -48,11 +49,17 @@ export class LedTopic {
    */
   async append(records: readonly StateRecord[]): Promise<void> {
     const partition = this.#leading()
+    // A record that is appended now would take effect whenever the blocker ends, long after its request has failed.
+    const { commitBlocker } = partition
+    if (commitBlocker !== undefined) throw new NotLinkCoordinator(commitBlocker)
     // What an append left behind whose outcome was not known then comes first; these records were decided without it.
     if (await this.#replay(partition))
       throw new NotLinkCoordinator(`${partition.name} had records that were not replayed yet; try again`)
     await this.#appendBatch(partition, records)
-    await this.#replay(partition)
+    await this.#replay(partition).catch(error => {
+      if (!(error instanceof NotLinkCoordinator)) throw error
+      throw new NotLinkCoordinator(`${error.message}. The change is not committed, but can still take effect`)
+    })
   }
 
   /** The partition, if it is still led under the epoch in which it was opened. */
@@ -130,7 +137,19 @@ export class LedTopic {
       replicas.storageFailed(partition, error)
       throw error
     }
-    const reached = await partition.reachHighWatermark(end, { timeoutMs: replicationTimeoutMs, clock })
-    if (reached !== 'reached') throw new Error(`${partition.name} is not replicated up to offset ${end}: ${reached}`)
+    const deadline = clock.monotonicMs() + replicationTimeoutMs
+    for (;;) {
+      const result = await partition.reachHighWatermark(end, { timeoutMs: blockerCheckMs, clock })
+      if (result === 'reached') return
+      if (result === 'gone') throw new NotLinkCoordinator(`this node no longer leads ${partition.name}`)
+      // The periodic check would remove a follower that hangs up to half a lag time later.
+      partition.checkFollowers()
+      const { commitBlocker, followerEnds } = partition
+      if (commitBlocker !== undefined) throw new NotLinkCoordinator(commitBlocker)
+      if (clock.monotonicMs() < deadline) continue
+      const behind = partition.assignment.isr.filter(id => (followerEnds.get(id) ?? end) < end)
+      if (behind.length === 0) throw new NotLinkCoordinator(`an ISR change of ${partition.name} is still in flight`)
+      throw new NotLinkCoordinator(`broker ${behind.join(', ')} has not replicated ${partition.name} to offset ${end}`)
+    }
   }
 }

@@ -98,6 +98,8 @@ async function append(partition: Partition, batch: ValidBatch, request: ClientAp
       ErrorCode.NOT_ENOUGH_REPLICAS,
       `${partition.name} has ${partition.isr.length} in-sync replicas, ${partition.effectiveMinIsr} are needed`,
     )
+  const blocker = request.acks === -1 ? partition.commitBlocker : undefined
+  if (blocker !== undefined) throw new ClientAppendError(ErrorCode.NOT_ENOUGH_REPLICAS, blocker)
   const transactional = isTransactional(batch.header)
   if (transactional) checkTransactional(partition, batch.header, request.transaction)
   const result = await partition.log.appendAsLeader(batch.bytes, { leaderEpoch: partition.leaderEpoch })
@@ -144,7 +146,7 @@ async function acknowledge(
     throw partition.unavailable ?? new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${partition.name} moved`)
   throw new ClientAppendError(
     ErrorCode.REQUEST_TIMED_OUT,
-    `${partition.name}: not replicated in ${wait.request.timeoutMs} ms`,
+    partition.commitBlocker ?? `${partition.name}: not replicated in ${wait.request.timeoutMs} ms`,
   )
 }
 

@@ -12,6 +12,7 @@ const context = {
   nowMs: () => 0,
   lagTimeMaxMs: 1000,
   isEligible: () => true,
+  isKafkaBroker: () => true,
   brokerEpoch: () => 7,
   isrChangeWanted: () => {},
 }

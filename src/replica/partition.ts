@@ -8,11 +8,16 @@ import { type LeaderContext, withoutPeers } from './leading/leader-context.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
 import { TransactionVerifications } from './transaction-verifications.ts'
 
+/** Longer than a follower needs to learn of a new leader and to reconnect. */
+const STALLED_MS = 10_000
+
 export class Partition extends Replica {
   /** Producers that are asking whether their records belong to an ongoing transaction. */
   readonly verifications = new TransactionVerifications()
   readonly #context: LeaderContext
   readonly #replicas: InSyncReplicas
+  /** Since when the high watermark has stood still below the log end. */
+  #waitingSinceMs: number | undefined
 
   /** `context` default: a node without peers. */
   constructor(options: ReplicaOptions & { readonly context?: LeaderContext | undefined }) {
@@ -64,6 +69,26 @@ export class Partition extends Replica {
   /** `min.insync.replicas`, never more than there are replicas. */
   get effectiveMinIsr(): number {
     return Math.min(this.settings.minInsyncReplicas, this.assignment.replicas.length)
+  }
+
+  /** Why the high watermark cannot advance until the operator acts, with the remedy. Undefined if it can. */
+  get commitBlocker(): string | undefined {
+    const { name, isr, effectiveMinIsr, highWatermark, brokerId } = this
+    const { logEndOffset } = this.log
+    const remedy = (brokers: readonly number[]): string =>
+      `Check that broker ${brokers.join(', ')} is running and can reach the inter-broker listener of node ${brokerId}`
+    const missing = this.assignment.replicas.filter(id => !isr.includes(id))
+    if (this.#lacksKafkaBroker) {
+      const brokers = missing.filter(id => this.#context.isKafkaBroker(id))
+      const advice = brokers.length > 0 ? remedy(brokers) : 'Reassign the partition to a Kafka broker'
+      return `no Kafka broker is in the ISR of ${name}. ${advice}`
+    }
+    if (isr.length < effectiveMinIsr)
+      return `${name} has ${isr.length} of the ${effectiveMinIsr} in-sync replicas that min.insync.replicas requires. ${remedy(missing)}`
+    const waitedMs = this.#context.nowMs() - (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)
+    if (highWatermark === logEndOffset || waitedMs < STALLED_MS) return undefined
+    if (this.#replicas.hasBrokerAhead({ logEndOffset, highWatermark })) return undefined
+    return `no Kafka broker is replicating ${name}. ${remedy(this.#replicas.kafkaBrokers)}`
   }
 
   /** Follows the image: a new leader epoch starts at the log end, after every write queued before it. */
@@ -139,10 +164,21 @@ export class Partition extends Replica {
     this.changed()
   }
 
+  /** Lockstep nodes can all be lost at once, so a record that only they have is not committed. */
+  get #lacksKafkaBroker(): boolean {
+    return this.assignment.replicas.length > 1 && this.#replicas.kafkaBrokers.length === 0
+  }
+
   #advanceHighWatermark(): boolean {
-    if (this.highWatermark === this.log.logEndOffset) return false
-    // Too few replicas make no promises: eligible leaders (KIP-966) rely on it.
-    if (this.isr.length < this.effectiveMinIsr) return false
-    return this.raiseHighWatermark(this.#replicas.end(this.log.logEndOffset))
+    const { logEndOffset } = this.log
+    const hasMoved =
+      this.highWatermark < logEndOffset &&
+      // Too few replicas make no promises: eligible leaders (KIP-966) rely on it.
+      this.isr.length >= this.effectiveMinIsr &&
+      !this.#lacksKafkaBroker &&
+      this.raiseHighWatermark(this.#replicas.end(logEndOffset))
+    if (this.highWatermark === logEndOffset) this.#waitingSinceMs = undefined
+    else if (hasMoved || this.#waitingSinceMs === undefined) this.#waitingSinceMs = this.#context.nowMs()
+    return hasMoved
   }
 }

@@ -25,6 +25,7 @@ function bench(isr: readonly number[] = [9, 1, 2], logEndOffset = 100) {
       nowMs: () => clock.nowMs,
       lagTimeMaxMs: LAG_MS,
       isEligible: (id, epoch) => !fenced.has(id) && (epoch === -1 || epochs.get(id) === epoch),
+      isKafkaBroker: id => id !== 9,
       brokerEpoch: id => epochs.get(id),
       isrChangeWanted: () => {},
     },

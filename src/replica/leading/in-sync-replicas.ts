@@ -53,6 +53,17 @@ export class InSyncReplicas {
     return this.#proposal ? isr.filter(id => this.#proposal?.isr.includes(id)) : isr
   }
 
+  /** The Kafka brokers among the certain members. */
+  get kafkaBrokers(): number[] {
+    return this.certain.filter(id => this.#context.isKafkaBroker(id))
+  }
+
+  /** True if a Kafka broker in the ISR keeps up with the leader and has records above the high watermark. */
+  hasBrokerAhead({ logEndOffset, highWatermark }: LeaderOffsets): boolean {
+    const endOf = (id: number): number => this.#followers.get(id)?.endOffset ?? logEndOffset
+    return this.kafkaBrokers.some(id => endOf(id) > highWatermark && !this.#isLate(id, logEndOffset))
+  }
+
   /** Follows the image. */
   follow(assignment: PartitionImage, logEndOffset: number): void {
     const before = this.#assignment
@@ -108,14 +119,18 @@ export class InSyncReplicas {
     return this.#propose([...isr, replicaId])
   }
 
-  /** Proposes the set without those that have not been caught up for too long; false if there are none. */
+  /**
+   * Proposes the set without those that have not been caught up for too long; false if there are none. If all Kafka
+   * brokers are late, they stay. They have every committed record, and the controller could not elect one outside the
+   * ISR when the Lockstep nodes die.
+   */
   shrink({ logEndOffset }: LeaderOffsets): boolean {
     const { isr } = this.#assignment
     if (this.#proposal) return false
-    const leader = { endOffset: logEndOffset, nowMs: this.#context.nowMs() }
-    const isLate = (id: number) =>
-      id !== this.#brokerId && this.#followers.get(id)?.isCaughtUp(leader, this.#context.lagTimeMaxMs) === false
-    const left = isr.filter(id => !isLate(id))
+    const isLate = (id: number): boolean => this.#isLate(id, logEndOffset)
+    const { kafkaBrokers } = this
+    const spared = kafkaBrokers.every(isLate) ? kafkaBrokers : []
+    const left = isr.filter(id => !isLate(id) || spared.includes(id))
     return left.length < isr.length && this.#propose(left)
   }
 
@@ -143,6 +158,11 @@ export class InSyncReplicas {
     const memberEpochs = new Map(isr.map(id => [id, this.#followers.get(id)?.brokerEpoch ?? -1]))
     this.#proposal = { isr, leaderEpoch, partitionEpoch, memberEpochs }
     return true
+  }
+
+  #isLate(id: number, logEndOffset: number): boolean {
+    const leader = { endOffset: logEndOffset, nowMs: this.#context.nowMs() }
+    return this.#followers.get(id)?.isCaughtUp(leader, this.#context.lagTimeMaxMs) === false
   }
 
   #mayBeMember(id: number): boolean {

@@ -31,6 +31,7 @@ async function start(outcomes: (number | Error)[]) {
     nowMs: () => clock.monotonicMs(),
     lagTimeMaxMs: 1000,
     isEligible: () => true,
+    isKafkaBroker: () => true,
     brokerEpoch: () => 7,
     isrChangeWanted: (partition: IsrHolder) => changes.add(partition),
   }

@@ -8,6 +8,8 @@ export interface LeaderContext {
   readonly lagTimeMaxMs: number
   /** May it join an ISR: registered under that epoch (-1 = not said), unfenced and not shutting down. */
   isEligible(brokerId: number, brokerEpoch: number): boolean
+  /** False for a Lockstep node, and for a broker that is not registered. */
+  isKafkaBroker(brokerId: number): boolean
   /** As the image has it; undefined = not registered. */
   brokerEpoch(brokerId: number): number | undefined
   /** `partition.isrProposal` waits to be sent. Must not throw. */
@@ -19,6 +21,7 @@ export const withoutPeers: LeaderContext = {
   nowMs: () => 0,
   lagTimeMaxMs: Number.POSITIVE_INFINITY,
   isEligible: () => false,
+  isKafkaBroker: () => true,
   brokerEpoch: () => undefined,
   isrChangeWanted: () => {},
 }

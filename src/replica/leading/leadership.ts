@@ -2,6 +2,7 @@
 import type { Clock, Timer } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
+import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { Partition } from '../partition.ts'
 import { IsrChanges } from './isr-changes.ts'
@@ -39,6 +40,11 @@ export class Leadership implements LeaderContext {
     const broker = this.#o.image()?.brokers.get(brokerId)
     if (!broker || broker.fenced || broker.inControlledShutdown) return false
     return brokerEpoch === -1 || brokerEpoch === broker.epoch
+  }
+
+  isKafkaBroker(brokerId: number): boolean {
+    const image = this.#o.image()
+    return image !== undefined && isJavaBroker(image, brokerId)
   }
 
   brokerEpoch(brokerId: number): number | undefined {
