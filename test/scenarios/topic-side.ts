@@ -63,6 +63,7 @@ export interface TopicDescription {
   readonly partitions: readonly {
     readonly partition: number
     readonly leader: number
+    readonly replicas: readonly number[]
     readonly isr: readonly number[]
     readonly logStart: number
     readonly highWatermark: number

@@ -1,0 +1,209 @@
+/** The rows of the matrix: each operation as an operator runs it, and its effect as Kafka's Java clients see it. */
+import { deepStrictEqual, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
+import { eventually } from '../eventually.ts'
+import type { LockstepNode } from '../lockstep-process.ts'
+import { MirrorLink } from '../scenarios/mirror-link.ts'
+import type { TopicSide } from '../scenarios/topic-side.ts'
+import { LINK, type NodeId, type Site } from './site.ts'
+import { endsOnBrokers, highWatermarks } from './truthful-status.ts'
+
+/** How long an operation may take before it counts as blocked. */
+export const DEADLINE_SECONDS = 45
+
+/** One operation in one round. */
+export interface Cell {
+  readonly site: Site
+  /** The operation's own topic. */
+  readonly topic: string
+  /** A node that is in service. Commands go to it. */
+  readonly node: LockstepNode
+  /** The node to drain. */
+  readonly drained: NodeId
+}
+
+export interface Operation {
+  /** Operations of one stage run at the same time. Default: 0. */
+  readonly stage?: number
+  /** On the healthy site. */
+  readonly prepare: (cell: Cell) => Promise<void>
+  /** What happens besides the command, under the condition. */
+  readonly trigger?: (cell: Cell) => Promise<unknown>
+  /** Arguments of `lockstep`. */
+  readonly command?: (cell: Cell) => string
+  readonly hasDryRun?: true
+  /** The command exits with 0 only when the effect is there, and rides out a change of coordinator. */
+  readonly waits?: true
+  /** Throws unless the operation has completed. */
+  readonly assertEffect: (cell: Cell) => Promise<void>
+  /** Run once after the effect is seen, and again on the healed site. */
+  readonly assertData?: (cell: Cell) => Promise<void>
+}
+
+const PARTITIONS = 2
+const WAIT = `--link ${LINK} --force --wait=${DEADLINE_SECONDS}`
+
+export async function write(side: TopicSide, topic: string, { count = 50, partitions = PARTITIONS } = {}) {
+  const properties = { 'delivery.timeout.ms': '30000', 'request.timeout.ms': '10000', 'max.block.ms': '30000' }
+  const toPartition = (_: unknown, partition: number) =>
+    side.produce(topic, { partition, generate: { count }, idempotent: false, acks: 'all', properties })
+  await Promise.all(Array.from({ length: partitions }, toPartition))
+}
+
+async function createSourceTopic({ site, topic }: Cell): Promise<void> {
+  await site.there.createTopic(topic, { partitions: PARTITIONS, replicationFactor: 2 })
+  await write(site.there, topic)
+}
+
+export async function createMirror(cell: Cell): Promise<void> {
+  await createSourceTopic(cell)
+  await MirrorLink.of(cell.node, LINK).mirror(cell.topic)
+  await eventually(() => assertOnBrokers(cell), { intervalMs: 500 })
+}
+
+async function assertOnBrokers({ site, topic }: Cell): Promise<void> {
+  const wanted = await highWatermarks(site.there, topic)
+  const held = await endsOnBrokers({ there: site.there, brokers: site.cluster.brokers }, topic, wanted.length)
+  deepStrictEqual(held, wanted, `the brokers have ${topic} up to [${held}], and the source up to [${wanted}]`)
+}
+
+async function assertStatus(node: LockstepNode, topic: string, status: string): Promise<void> {
+  const mirror = await MirrorLink.of(node, LINK).describe(topic)
+  strictEqual(mirror.mirror_status, status, `${topic} is ${mirror.mirror_status}: ${mirror.reason}`)
+}
+
+/** The first `count` records of every source partition, or all of them, are at the same offsets here. */
+export async function assertSameRecords({ site, topic }: Cell, count = Number.POSITIVE_INFINITY): Promise<void> {
+  const [source, copy] = await Promise.all([site.there.consume(topic), site.here.consume(topic)])
+  for (const [partition, { records }] of Object.entries(source)) {
+    const wanted = records.slice(0, count)
+    ok(wanted.length > 0)
+    deepStrictEqual(copy[partition]?.records.slice(0, wanted.length), wanted, `${topic}-${partition} differs`)
+  }
+}
+
+const writeMore = ({ site, topic }: Cell) => write(site.there, topic)
+const assertStopped = ({ node, topic }: Cell) => assertStatus(node, topic, 'STOPPED')
+
+/** A producer does not retry the errors of a fence, so its first write must succeed. */
+const assertWritableWith = (count: number) => async (cell: Cell) => {
+  await write(cell.site.here, cell.topic)
+  await assertSameRecords(cell, count)
+}
+
+/** The topic begins here, is failed over to the other cluster, and then gets different records on both. */
+async function diverge({ site, topic }: Cell): Promise<void> {
+  const remote = MirrorLink.of(site.sourceNode, LINK)
+  await site.here.createTopic(topic, { partitions: PARTITIONS, replicationFactor: 3 })
+  await write(site.here, topic)
+  await eventually(() => remote.mirror(topic), { intervalMs: 500 })
+  await eventually(async () => deepStrictEqual(await highWatermarks(site.there, topic), [50, 50]), { intervalMs: 500 })
+  await remote.failOver([topic])
+  await Promise.all([write(site.here, topic, { count: 40 }), write(site.there, topic, { count: 10 })])
+}
+
+export const OPERATIONS = {
+  create: {
+    prepare: createSourceTopic,
+    command: ({ topic }) => `mirror create ${topic} --link ${LINK}`,
+    assertEffect: assertOnBrokers,
+    assertData: cell => assertSameRecords(cell),
+  },
+  growth: {
+    prepare: createMirror,
+    async trigger({ site, topic }) {
+      await site.there.createPartitions(topic, 4)
+      await eventually(async () => strictEqual((await highWatermarks(site.there, topic)).length, 4))
+      await write(site.there, topic, { partitions: 4 })
+    },
+    assertEffect: assertOnBrokers,
+    assertData: cell => assertSameRecords(cell),
+  },
+  pause: {
+    prepare: createMirror,
+    command: ({ topic }) => `mirror pause ${topic} --link ${LINK}`,
+    hasDryRun: true,
+    assertEffect: ({ node, topic }) => assertStatus(node, topic, 'PAUSED'),
+  },
+  promote: {
+    prepare: createMirror,
+    trigger: writeMore,
+    command: ({ topic }) => `mirror promote ${topic} ${WAIT}`,
+    hasDryRun: true,
+    waits: true,
+    assertEffect: assertStopped,
+    assertData: assertWritableWith(100),
+  },
+  failover: {
+    prepare: createMirror,
+    trigger: writeMore,
+    command: ({ topic }) => `mirror failover ${topic} ${WAIT}`,
+    hasDryRun: true,
+    waits: true,
+    assertEffect: assertStopped,
+    assertData: assertWritableWith(50),
+  },
+  cutover: {
+    prepare: createMirror,
+    trigger: writeMore,
+    command: ({ topic }) => `cutover ${topic} --link ${LINK} --force --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
+    hasDryRun: true,
+    waits: true,
+    assertEffect: assertStopped,
+    assertData: assertWritableWith(100),
+  },
+  restore: {
+    prepare: diverge,
+    command: ({ topic }) => `mirror truncate-and-restore ${topic} ${WAIT}`,
+    hasDryRun: true,
+    waits: true,
+    assertEffect: ({ node, topic }) => assertStatus(node, topic, 'ACTIVE'),
+    assertData: cell => eventually(() => assertSameRecords(cell), { intervalMs: 1000, timeoutMs: 30_000 }),
+  },
+  reverse: {
+    prepare: createMirror,
+    trigger: writeMore,
+    command: ({ topic }) => `mirror reverse-and-start ${topic} ${WAIT}`,
+    hasDryRun: true,
+    waits: true,
+    async assertEffect(cell) {
+      await assertStopped(cell)
+      await assertStatus(cell.site.sourceNode, cell.topic, 'ACTIVE')
+    },
+    assertData: assertWritableWith(100),
+  },
+  restart: {
+    stage: 1,
+    prepare: createMirror,
+    async trigger({ site, topic, node }) {
+      await node.stop()
+      await write(site.there, topic)
+      // A node that does not become ready is judged by the reason that it gives.
+      node.start().catch(() => {})
+    },
+    async assertEffect(cell) {
+      const { status, body } = await cell.node.rest.request('GET', '/readyz')
+      strictEqual(status, 200, JSON.stringify(body))
+      await assertStatus(cell.node, cell.topic, 'ACTIVE')
+      await assertOnBrokers(cell)
+    },
+    assertData: cell => assertSameRecords(cell),
+  },
+  drain: {
+    stage: 2,
+    prepare: createMirror,
+    command: ({ drained }) => `node drain ${drained} --force`,
+    hasDryRun: true,
+    async assertEffect({ site, topic, drained }) {
+      for (const name of [topic, '__lockstep_state'])
+        for (const { partition, leader, replicas } of (await site.here.describe(name)).partitions) {
+          notStrictEqual(leader, drained, `node ${drained} still leads ${name}-${partition}`)
+          ok(leader > 1000, `no node leads ${name}-${partition}`)
+          ok(name !== topic || !replicas.includes(drained), `node ${drained} still holds ${name}-${partition}`)
+        }
+    },
+    assertData: cell => assertSameRecords(cell),
+  },
+} as const satisfies Record<string, Operation>
+
+export type OperationName = keyof typeof OPERATIONS
+export const OPERATION_NAMES = Object.keys(OPERATIONS) as OperationName[]
