@@ -216,6 +216,7 @@ const specs: Readonly<Record<string, Spec>> = {
     default: '604800000',
     min: -1,
     server: ['log.retention.ms', ['log.retention.minutes', MINUTE_MS], ['log.retention.hours', HOUR_MS]],
+    // Links recognize a Lockstep node by the start of this text (source/config-authority.ts).
     doc: 'Age above which segments are deleted; -1 = unlimited.',
   },
   'segment.bytes': {

@@ -187,6 +187,30 @@ export class BrokerPool {
     return await this.#askBootstrap(question, signal)
   }
 
+  /**
+   * As `sendToAny`, for a request that some brokers decline by resolving to undefined. After a decline, all other
+   * brokers are tried, those with an open connection first. Resolves to undefined if none serves the request.
+   */
+  async sendToFirstThatServes<T>(
+    request: (connection: BrokerConnection) => Promise<T | undefined>,
+    signal?: AbortSignal,
+  ): Promise<T | undefined> {
+    const first = await this.sendToAny(request, signal)
+    if (first !== undefined) return first
+    this.learnBrokers((await this.sendToAny(to => fetchMetadata(to, [], { signal }), signal)).brokers)
+    const isClosed = (broker: SourceBroker): number => Number(!this.#shared.has(addressOf(broker)))
+    for (const { id } of this.#shuffled(this.brokers).sort((a, b) => isClosed(a) - isClosed(b))) {
+      try {
+        const response = await request(await this.sharedTo(id, signal))
+        if (response !== undefined) return response
+      } catch (error) {
+        signal?.throwIfAborted()
+        if (!isConnectionFailure(error)) throw sourceErrorOf(error)
+      }
+    }
+    return undefined
+  }
+
   /** Closes all connections. */
   async close(): Promise<void> {
     this.#closing.abort(new SourceError('retriable', 'the connection to the source is closed'))

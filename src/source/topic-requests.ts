@@ -1,6 +1,6 @@
 /** Requests about a source cluster, its topics and their configs, which any broker serves. */
 
-import { describeConfigs, type TopicConfigResults } from '../client/cluster-requests.ts'
+import type { TopicConfigResults } from '../client/cluster-requests.ts'
 import { mergingNames, type NamesCall } from '../client/shared-requests.ts'
 import type { SourceBroker, SourceClusterFacts, SourceTopic, SourceTopicConfig } from '../link/ports/index.ts'
 import { SourceError } from '../link/ports/index.ts'
@@ -9,6 +9,7 @@ import { ErrorCode } from '../protocol/errors.ts'
 import type { DescribeConfigsResponse } from '../protocol/messages/32-describe-configs.ts'
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import type { BrokerPool } from './broker-pool.ts'
+import { authoritativeConfigs } from './config-authority.ts'
 import { fetchMetadata, type MetadataOptions, type MetadataResult } from './metadata-request.ts'
 import { sourceErrorForCode, sourceErrorOf } from './source-error-of.ts'
 
@@ -97,7 +98,7 @@ export class SourceTopics {
     if (names.length === 0) return topics
     const describe =
       this.#configs.get(String(keys)) ??
-      mergingNames((all, stop) => this.#pool.sendToAny(to => describeConfigs(to, all, { keys, signal: stop }), stop))
+      mergingNames((all, stop) => authoritativeConfigs(this.#pool, all, { keys, signal: stop }))
     this.#configs.set(String(keys), describe)
     const results = await describe(names, signal)
     const distinct = new Map<string, Map<string, SourceTopicConfig>>()

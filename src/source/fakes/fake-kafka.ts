@@ -31,6 +31,7 @@ const API_RANGES: readonly (readonly [number, number, number])[] = [
   [18, 0, 4],
   [23, 2, 4],
   [32, 1, 4],
+  [41, 1, 3],
   [60, 0, 2],
 ]
 
@@ -42,7 +43,9 @@ export class FakeKafka implements FetchableCluster {
   /** Requests by api name, as they came: `Fetch@1` is a Fetch at broker 1. */
   readonly requests: string[] = []
   /** Apis left out of ApiVersions. */
-  readonly missingApis = new Set<number>()
+  readonly missingApis = new Set<number>([41])
+  /** Brokers that report Lockstep's default retention for every topic, with their documentation of it. */
+  readonly lockstepNodes = new Map<number, string>()
   fetchVersionMax = 18
   onFetch: FetchHook | undefined
   readonly sessions = new FakeSessions()
@@ -124,7 +127,7 @@ export class FakeKafka implements FetchableCluster {
         case 23:
           return this.#log('OffsetForLeaderEpoch', brokerId, this.#epochEnds(request, brokerId))
         case 32:
-          return this.#log('DescribeConfigs', brokerId, this.#configs(apiVersion, body))
+          return this.#log('DescribeConfigs', brokerId, this.#configs(apiVersion, body, brokerId))
         default:
           this.requests.push(`Fetch@${brokerId}`)
           return await answerFetch(this, { brokerId, request, signal: client.signal })
@@ -220,12 +223,18 @@ export class FakeKafka implements FetchableCluster {
     return OffsetForLeaderEpochResponse.encode({ throttleTimeMs: 0, topics }, apiVersion)
   }
 
-  #configs(version: number, body: Buffer): Buffer {
-    const results = DescribeConfigsRequest.decode(body, version).resources.map(({ resourceType, resourceName }) => {
+  #configs(version: number, body: Buffer, brokerId: number): Buffer {
+    const { resources, includeDocumentation } = DescribeConfigsRequest.decode(body, version)
+    const results = resources.map(({ resourceType, resourceName }) => {
       const topic = this.topics.get(resourceName)
       const errorCode = topic?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       const flags = { readOnly: false, isSensitive: false, synonyms: [], documentation: null }
-      const configs = (topic?.configs ?? []).map(config => ({ ...config, ...flags }))
+      const doc = this.lockstepNodes.get(brokerId)
+      const ofNode = { name: 'retention.ms', value: '604800000', configSource: 5 }
+      const configs =
+        doc === undefined
+          ? (topic?.configs ?? []).map(config => ({ ...config, ...flags }))
+          : [{ ...ofNode, ...flags, documentation: includeDocumentation ? doc : null }]
       return { errorCode, errorMessage: null, resourceType, resourceName, configs }
     })
     return DescribeConfigsResponse.encode({ throttleTimeMs: 0, results }, version)
