@@ -34,7 +34,7 @@ interface Node {
 }
 
 async function startKafka(properties: Readonly<Record<string, string>>): Promise<Node> {
-  const cluster = await KafkaCluster.start({ version: '4.3.1', properties })
+  const cluster = await KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true, properties })
   const { bootstrap } = cluster
   return { bootstrap, dataDirectory: cluster.node(1).dataDirectory, close: () => cluster.close() }
 }

@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly racks?: readonly string[]
   /** Extra or changed properties of every node. */
   readonly properties?: Readonly<Record<string, string>>
+  /** Leaves out `siteDefaults`, for suites that compare Kafka's responses with those of a standalone node. */
+  readonly kafkaDefaults?: boolean
   /** Ports of further listeners of a combined node, by name. */
   readonly listeners?: Readonly<Record<string, number>>
   /** Names of further listeners of every broker, on free ports, where the controllers are separate. */
@@ -49,6 +51,27 @@ export interface ClusterOptions {
  * all the same: a busy machine misses one.
  */
 export const shortSession = { 'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '500' }
+
+/**
+ * Topic defaults that differ from Kafka's, as at most sites. They are only in the brokers' files, so a controller or a
+ * Lockstep node that relies on its own defaults is wrong. Retention is in hours, which any other unit overrides.
+ */
+export const siteDefaults = {
+  'log.retention.hours': '-1',
+  'log.retention.bytes': '1099511627776',
+  'log.cleaner.delete.retention.ms': '172800000',
+  'log.segment.bytes': '536870912',
+  'log.roll.hours': '240',
+  'message.max.bytes': '1100000',
+} as const
+
+/** The synced topic configs that follow from `siteDefaults`. */
+export const siteTopicConfigs = {
+  'retention.ms': '-1',
+  'retention.bytes': siteDefaults['log.retention.bytes'],
+  'delete.retention.ms': siteDefaults['log.cleaner.delete.retention.ms'],
+  'max.message.bytes': siteDefaults['message.max.bytes'],
+} as const
 
 /** A running cluster; `close()` ends its processes and removes its files. */
 export class KafkaCluster {
@@ -125,6 +148,7 @@ async function planCluster({
   controllers = 1,
   racks = [],
   properties = {},
+  kafkaDefaults = false,
   listeners: further = {},
   brokerListeners = [],
   advertised = {},
@@ -164,6 +188,7 @@ async function planCluster({
       `${(name === 'CONTROLLER' ? loopback : host).address}:${at}`,
     ])
     const role = {
+      ...(kafkaDefaults ? {} : siteDefaults),
       'process.roles': controls ? 'broker,controller' : 'broker',
       ...(racks[index] === undefined ? {} : { 'broker.rack': racks[index] }),
       listeners: listenersText(places),

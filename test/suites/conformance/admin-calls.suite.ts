@@ -40,7 +40,13 @@ before(async () => {
   }
   const listeners = { ROUTED: kafka }
   const [cluster, standalone] = await opened.all<[KafkaCluster, LockstepNode]>([
-    KafkaCluster.start({ version: NEWEST_KAFKA, properties, listeners, advertised: { ROUTED: `127.0.0.1:${router}` } }),
+    KafkaCluster.start({
+      version: NEWEST_KAFKA,
+      kafkaDefaults: true,
+      properties,
+      listeners,
+      advertised: { ROUTED: `127.0.0.1:${router}` },
+    }),
     LockstepNode.start({ properties }),
   ])
   const portOf = (address: string): number => Number(address.split(':')[1])

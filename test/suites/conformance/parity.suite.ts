@@ -27,7 +27,7 @@ let peers: readonly [Peer, Peer] | undefined
 before(async () => {
   if (skip !== false) return
   const [cluster, node] = await opened.all<[KafkaCluster, LockstepNode]>([
-    KafkaCluster.start({ version: '4.3.1' }),
+    KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true }),
     LockstepNode.start(),
   ])
   const peer = (name: Peer['name'], bootstrap: string): Peer => {

@@ -22,7 +22,7 @@ const cases: readonly ParityCase[] = [...transactionCases, ...versionTwoCases, .
 
 async function startBoth(): Promise<readonly [Peer, Peer]> {
   const [cluster, node] = await opened.all<[KafkaCluster, LockstepNode]>([
-    KafkaCluster.start({ version: '4.3.1' }),
+    KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true }),
     LockstepNode.start({ properties: { 'transaction.state.log.num.partitions': '4' } }),
   ])
   const peer = (name: Peer['name'], bootstrap: string): Peer => {

@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../src/protocol/errors.ts'
 import { eventually } from '../../eventually.ts'
+import { siteTopicConfigs } from '../../kafka/cluster.ts'
 import type { LockstepNode } from '../../lockstep-process.ts'
 import { skipWithout } from '../../requirements.ts'
 import { topicConfigAt } from '../../scenarios/broker-view.ts'
@@ -66,7 +67,9 @@ async function cli(...args: string[]): Promise<string> {
 async function writable(topic: string): Promise<void> {
   await link.waitForStatus(topic, 'STOPPED')
   for (const { address } of world.cluster.brokers)
-    await eventually(async () => strictEqual(await topicConfigAt(address, topic, 'max.message.bytes'), '1048588'))
+    await eventually(async () =>
+      strictEqual(await topicConfigAt(address, topic, 'max.message.bytes'), siteTopicConfigs['max.message.bytes']),
+    )
 }
 
 async function promoted(topic: string, options: TopicOptions = {}): Promise<void> {

@@ -4,6 +4,7 @@ import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '../../../src/core/random.ts'
 import { eventually } from '../../eventually.ts'
+import { siteTopicConfigs } from '../../kafka/cluster.ts'
 import { sourceVersion } from '../../kafka/jars.ts'
 import { skipWithout } from '../../requirements.ts'
 import { chosenSeed, integerBelow } from '../../scenarios/chance.ts'
@@ -77,13 +78,10 @@ test('topics that are promoted together while they are written end with everythi
 })
 
 const kafkaDefaults = {
-  'delete.retention.ms': '86400000',
   'max.compaction.lag.ms': '9223372036854775807',
-  'max.message.bytes': '1048588',
   'message.timestamp.before.max.ms': '9223372036854775807',
   'message.timestamp.type': 'CreateTime',
   'min.compaction.lag.ms': '0',
-  'retention.bytes': '-1',
   'retention.ms': '604800000',
 }
 
@@ -128,7 +126,8 @@ test('configs that change at the source change at the mirror, and changes made a
   await mirrored('configured')
   await sides.source.alterConfigs('configured', { 'retention.ms': '7200000', 'cleanup.policy': 'compact' })
   // A joined node overrides every synced config, because the brokers' defaults can differ from its own.
-  const expected = { ...(world.joined ? kafkaDefaults : {}), 'cleanup.policy': 'compact' }
+  const { 'retention.ms': _altered, ...ofSite } = siteTopicConfigs
+  const expected = { ...(world.joined ? kafkaDefaults : {}), ...ofSite, 'cleanup.policy': 'compact' }
   await eventually(async () =>
     deepStrictEqual(await meantConfigs('configured'), { ...expected, 'retention.ms': '7200000' }),
   )

@@ -36,7 +36,7 @@ before(async () => {
   const properties = securedProperties()
   ;[java, cluster, node] = await opened.all<[JavaDriver, KafkaCluster, LockstepNode]>([
     JavaDriver.start({ version: '4.3.1' }),
-    KafkaCluster.start({ version: '4.3.1', properties }),
+    KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true, properties }),
     LockstepNode.start({ properties }),
   ])
   const peers = [new SecuredPeer('kafka', cluster.bootstrap), new SecuredPeer('lockstep', node.bootstrap)]

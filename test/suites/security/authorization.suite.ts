@@ -26,7 +26,7 @@ before(async () => {
   if (skip !== false) return
   const properties = securedProperties()
   const [cluster, node] = await opened.all<[KafkaCluster, LockstepNode]>([
-    KafkaCluster.start({ version: '4.3.1', properties }),
+    KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true, properties }),
     LockstepNode.start({ properties }),
   ])
   peers = [new SecuredPeer('kafka', cluster.bootstrap), new SecuredPeer('lockstep', node.bootstrap)] as const

@@ -77,7 +77,7 @@ async function on<T>({ kind, data, end = 'stop' }: Stay, work: (bootstrap: strin
 }
 
 async function startKafka(data: Data) {
-  const cluster = await KafkaCluster.start({ version: '4.3.1', data, properties })
+  const cluster = await KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true, data, properties })
   return { bootstrap: cluster.bootstrap, stop: () => cluster.node(1).stop(), close: () => cluster.close() }
 }
 
