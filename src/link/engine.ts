@@ -57,7 +57,7 @@ import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
 import { LinkEvents } from './views/link-events.ts'
 import { linkView } from './views/link-view.ts'
-import { historyView, mirrorView, mirrorViews } from './views/mirror-view.ts'
+import { historyView, mirrorView, mirrorViews, withHealth } from './views/mirror-view.ts'
 import { writeStatus } from './views/write-status.ts'
 
 export class Engine implements api.LinkEngine {
@@ -263,7 +263,8 @@ export class Engine implements api.LinkEngine {
     options: Parameters<api.LinkEngine['alterMirrors']>[2],
   ): Promise<api.AlterMirrorRow[]> {
     const request = { link, verb, ...options, together: options.together ?? false }
-    return this.#operate(context => alterMirrors(context, request, id => this.#lagsOf(id)))
+    const rows = await this.#operate(context => alterMirrors(context, request, id => this.#lagsOf(id)))
+    return options.validateOnly ? rows.map(row => withHealth(this.#context, link, row)) : rows
   }
 
   listGroupOffsets(link: string): api.GroupOffsetView[] {

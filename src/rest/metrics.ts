@@ -1,12 +1,13 @@
 /** The link metrics as rows, rendered straight from the engine's views; used by /metrics and by the generated docs. */
-import type {
-  GroupOffsetView,
-  LinkEngine,
-  LinkState,
-  LinkView,
-  MirrorLagView,
-  MirrorStatus,
-  MirrorView,
+import {
+  type GroupOffsetView,
+  healthLevels,
+  type LinkEngine,
+  type LinkState,
+  type LinkView,
+  type MirrorLagView,
+  type MirrorStatus,
+  type MirrorView,
 } from '../link/api/engine-api.ts'
 
 /** One metric family. */
@@ -82,6 +83,8 @@ const perPartition =
       return [{ labels: ofTopic, value: found.map(sample => sample.value).reduce(join) }]
     })
 
+const secondsOf = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000)
+
 const PARTITION_LABELS = ['link', 'topic', 'partition'] as const
 
 /** Every family that this module renders. */
@@ -89,16 +92,16 @@ export const linkMetricRows: readonly LinkMetric[] = [
   {
     name: 'lockstep_mirror_lag_records',
     type: 'gauge',
-    help: 'Records that the mirror partition is behind the source high watermark; absent before the first fetch',
+    help: 'Records below the source high watermark that the cluster (in joined mode, its Kafka brokers) does not hold; absent if unknown',
     labels: PARTITION_LABELS,
     samples: perPartition(lag => lag.lag, 'max'),
   },
   {
     name: 'lockstep_mirror_lag_seconds',
     type: 'gauge',
-    help: 'Seconds since the mirror partition last reached a source high watermark; absent before the first fetch',
+    help: 'Seconds since the mirror partition last reached a source high watermark; until it has on this node, the seconds since fetching began',
     labels: PARTITION_LABELS,
-    samples: perPartition(lag => (lag.lagMs === null ? null : lag.lagMs / 1000), 'max'),
+    samples: perPartition(({ lagMs, behindMs }) => secondsOf(lagMs ?? behindMs), 'max'),
   },
   {
     name: 'lockstep_mirror_stable_lag_records',
@@ -144,6 +147,28 @@ export const linkMetricRows: readonly LinkMetric[] = [
           labels: { link: mirror.linkName, topic: mirror.mirrorTopicName, state },
           value: mirror.status === state ? 1 : 0,
         })),
+      ),
+  },
+  {
+    name: 'lockstep_mirror_health',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Health of the mirror topic: 1 for its current health, 0 for the others',
+    labels: ['link', 'topic', 'health'],
+    samples: ({ mirrors }) =>
+      mirrors.flatMap(({ linkName: link, mirrorTopicName: topic, health: { level } }) =>
+        healthLevels.map(health => ({ labels: { link, topic, health }, value: level === health ? 1 : 0 })),
+      ),
+  },
+  {
+    name: 'lockstep_mirror_health_reason',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: '1 for each cause that lowers the health of the mirror topic; absent otherwise',
+    labels: ['link', 'topic', 'reason'],
+    samples: ({ mirrors }) =>
+      mirrors.flatMap(({ linkName: link, mirrorTopicName: topic, health }) =>
+        health.reasons.map(({ code }) => ({ labels: { link, topic, reason: code }, value: 1 })),
       ),
   },
   {

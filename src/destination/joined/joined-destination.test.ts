@@ -36,6 +36,7 @@ function scene(options: { nodes: number[] }) {
     throw new Error('not in this test')
   }
   const destination = new JoinedDestination({
+    staleReason: () => undefined,
     brokerId: 1001,
     file: new Map(),
     controller,

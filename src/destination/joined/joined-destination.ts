@@ -16,6 +16,7 @@ import type {
   GroupOffset,
   KafkaLog,
   NodeLog,
+  Replication,
   WriteFence,
 } from '../../link/ports/index.ts'
 import type { NewTopic } from '../../metadata/controller-port.ts'
@@ -35,6 +36,7 @@ import type { LogReclaim } from '../mirror-log.ts'
 import { type ListedKind, listGroupIds } from './group-listing.ts'
 import type { GroupRequests } from './group-requests.ts'
 import type { JoinedFence } from './joined-fence.ts'
+import { joinedReplication } from './joined-replication.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
 import { type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
@@ -50,10 +52,12 @@ export interface JoinedDestinationOptions extends ClusterDestinationOptions {
   readonly groups: Pick<GroupRequests, 'read' | 'commit' | 'readShareStarts' | 'setShareStarts'>
   readonly brokers: Connections
   readonly random: Random
+  readonly staleReason: Replication['staleReason']
 }
 
 export class JoinedDestination extends ClusterDestination {
   readonly fence: WriteFence
+  readonly replication: Replication
   protected override readonly reclaim: LogReclaim
   readonly #o: JoinedDestinationOptions
   /** Topics that are created together are placed together, so that their leaders are spread over the nodes. */
@@ -68,6 +72,7 @@ export class JoinedDestination extends ClusterDestination {
     this.#o = options
     this.fence = options.fence
     this.reclaim = options.reclaim
+    this.replication = joinedReplication({ ...options, image: () => options.controller.image })
   }
 
   leads(topicId: Uuid, partition: number): boolean {

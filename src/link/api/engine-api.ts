@@ -4,6 +4,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { LinkCheck } from './check-list.ts'
 import type { CutoversApi } from './cutover-api.ts'
 import type { EventsApi } from './event-api.ts'
+import type { LinkHealthView, MirrorHealth } from './health-api.ts'
 import type { SourceTopicsApi } from './source-topics-api.ts'
 import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './statuses.ts'
 import type { VerificationsApi } from './verification-api.ts'
@@ -11,6 +12,7 @@ import type { VerificationsApi } from './verification-api.ts'
 export type { LinkCheck } from './check-list.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
 export { everythingKept, type LinkEngineEvent, type NumberedEvent } from './event-api.ts'
+export { healthLevels, type MirrorHealth } from './health-api.ts'
 export type { TopicExplanation } from './source-topics-api.ts'
 export type { LinkState, MirrorSelection, MirrorState, MirrorStatus } from './statuses.ts'
 export type { VerificationView, VerifiedPartitionView } from './verification-api.ts'
@@ -72,7 +74,8 @@ export interface LinkView {
   readonly errorSinceMs: number | null
   /** How long fetches were held back by throttles since the node started, in ms; those of all connections added up. */
   readonly heldBackMs: number
-  /** The worst of its mirrors that are not stopped; null = not known of any. */
+  readonly health: LinkHealthView
+  /** The worst of its mirrors that are not stopped. Null if that of a partition that should be fetched is unknown. */
   readonly lagMax: number | null
   readonly lagMsMax: number | null
   /** Bytes appended to its mirrors that are not stopped since the node started; falls when one of them ends. */
@@ -92,9 +95,12 @@ export interface LinkView {
 
 export interface MirrorLagView {
   readonly partition: number
-  /** Records behind the source's high watermark; null before the first fetch. Never negative. */
+  /** Records below the source's high watermark that the cluster does not hold. Null if unknown, and never negative. */
   readonly lag: number | null
+  /** Null until the partition has caught up once on its leader. */
   readonly lagMs: number | null
+  /** While `lagMs` is null, a lower bound for it: the time since the leader began to fetch. Older nodes omit it. */
+  readonly behindMs?: number | undefined
   /** -1 = never fetched. */
   readonly lastSourceFetchOffset: number
   /** The mirror's own log, null while not open here. */
@@ -151,8 +157,12 @@ export interface MirrorView {
   /** The REST API's MirrorTopicError. */
   readonly error: string
   readonly reason: string | null
+  readonly health: MirrorHealth
   readonly held: boolean
   readonly stateTimeMs: number
+  /** Null if the lag of a partition is unknown, or the mirror lacks partitions of its source. */
+  readonly lagMax: number | null
+  readonly lagTotal: number | null
   readonly lagMs: number | null
   /** The lag in time, divided by delete.retention.ms. Only for a compacted topic that is still mirrored. */
   readonly deleteRetentionRatio?: number | undefined
@@ -207,6 +217,8 @@ export interface AlterMirrorRow {
   readonly errorCode: number | null
   readonly errorMessage: string | null
   readonly lags: readonly MirrorLagView[]
+  /** Only in a dry run on an existing mirror. */
+  readonly health?: MirrorHealth
   readonly partitions: readonly {
     readonly partition: number
     readonly endOffset: number | null

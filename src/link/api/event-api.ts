@@ -1,4 +1,5 @@
 /** What happens to links and mirrors, as it happens, for whoever listens; part of the engine's API, sent on by REST. */
+import type { HealthLevel } from './health-api.ts'
 import type { LinkState, MirrorStatus, TaskView } from './statuses.ts'
 
 interface Common {
@@ -15,9 +16,11 @@ export interface StateEvent extends Common {
   readonly status: MirrorStatus | null
   /** null = it was none before. */
   readonly previousStatus: MirrorStatus | null
-  /** As in the history; null where only the shown status changed. */
+  /** As in the history; null where only the shown status changed, and `health` where only the health did. */
   readonly event: string | null
   readonly reason: string | null
+  /** Only in a `health` event. */
+  readonly health?: HealthLevel
 }
 
 /** A sync task changed its state or its errors. */

@@ -54,6 +54,8 @@ export class MirrorTopic {
   readonly topicId: MirrorRecord['topicId']
   /** Told by the promotion task; undefined = no promote has been looked at. */
   promotion: PromotionStatus | undefined
+  /** As PartitionSync saw it last, on the link coordinator. */
+  sourcePartitions: number | undefined
   readonly #o: MirrorTopicOptions
   readonly #partitions: MirroredPartition[] = []
   readonly #figures: PartitionFigures[] = []
@@ -93,6 +95,7 @@ export class MirrorTopic {
     const failed = new Set(record.failures.map(failure => failure.partition))
     const stops = this.#partitions.map(({ pipeline }, partition) => {
       if (!fetching || failed.has(partition) || !this.#leads(partition)) return pipeline.stop()
+      this.#figures[partition]?.started(this.#o.clock.monotonicMs())
       pipeline.start()
       return undefined
     })
@@ -106,7 +109,11 @@ export class MirrorTopic {
 
   #grow({ startOffsets }: MirrorRecord): void {
     for (let partition = this.#partitions.length; partition < startOffsets.length; partition++) {
-      const figures = new PartitionFigures(partition)
+      const { replication } = this.#o.destination
+      const figures = new PartitionFigures(
+        partition,
+        replication && (() => replication.brokersEnd(this.topicId, partition)),
+      )
       const pipeline = this.#pipeline(figures, startOffsets[partition] ?? 0)
       this.#figures.push(figures)
       this.#partitions.push({ pipeline, watch: this.#watch(figures, pipeline) })

@@ -34,16 +34,17 @@ export class NodeReports {
     this.#o = options
   }
 
-  /** As its leader said in the last seconds; undefined = it did not. */
-  of(topicId: Uuid, partition: number): PartitionReport | undefined {
+  /** As `leader`, or any node, said in the last seconds; undefined = it did not. */
+  of(topicId: Uuid, partition: number, leader?: number): PartitionReport | undefined {
     const known = this.#known.get(nameOf(topicId, partition))
-    return known && this.#o.clock.monotonicMs() - known.atMs <= FRESH_MS ? known.report : undefined
+    if (!known || (leader !== undefined && known.node !== leader)) return undefined
+    return this.#o.clock.monotonicMs() - known.atMs <= FRESH_MS ? known.report : undefined
   }
 
-  /** Why the last request to a node that leads a partition of the topic failed; undefined = none did. */
-  leaderTrouble(topicId: Uuid): string | undefined {
+  /** Why the last request to `leader`, or to any node that leads a partition of the topic, failed; undefined = none did. */
+  leaderTrouble(topicId: Uuid, leader?: number): string | undefined {
     if (this.#troubles.size === 0) return undefined
-    const node = this.#o.nodes?.leading(topicId).find(leader => this.#troubles.has(leader))
+    const node = leader ?? this.#o.nodes?.leading(topicId).find(id => this.#troubles.has(id))
     return node === undefined ? undefined : this.#troubles.get(node)
   }
 

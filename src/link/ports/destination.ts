@@ -5,6 +5,7 @@ import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { WriteFence } from './fence-ports.ts'
 import type { DestinationGroups } from './group-ports.ts'
 import type { KafkaLog, MirrorLog, NodeLog } from './logs.ts'
+import type { Replication } from './replication.ts'
 import type { AbortedTransactions } from './transaction-ports.ts'
 
 export interface DestinationTopic {
@@ -64,6 +65,8 @@ export interface Destination extends DestinationGroups {
   /** Makes later producer id blocks start above `highest` or, if that is out of reach, above the nearer `mirrored` ids. */
   raiseProducerIds(highest: bigint, mirrored: ReadonlySet<bigint>): Promise<void>
   readonly fence: WriteFence
+  /** Absent on a standalone node, whose own log is all that the cluster holds. */
+  readonly replication?: Replication | undefined
   /**
    * Aborts what these producers have open in the topic, as time-outs would: they learn of it. Resolves to how many, and to how many more
    * are about to end; rejects where that cannot be known now. Absent where there are no coordinators.

@@ -177,7 +177,11 @@ function partitionRound(parts: EngineParts, link: TaskedLink): Round {
     createPartitions: (topicId: Uuid, count: number) =>
       guarded(topicId, () => parts.destination.createPartitions(topicId, count)),
   }
-  const of = { source: link.source, destination, changes, nowMs: () => clock.nowMs() }
+  const seen = ({ mirrorTopic, topicId }: MirrorRecord, count: number) => {
+    const mirror = link.mirror(mirrorTopic)
+    if (mirror?.topicId === topicId) mirror.sourcePartitions = count
+  }
+  const of = { source: link.source, destination, changes, seen, nowMs: () => clock.nowMs() }
   return (mirrors, signal) => syncPartitions({ ...of, signal }, mirrors)
 }
 

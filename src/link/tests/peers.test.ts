@@ -83,6 +83,8 @@ test('a mirror and its link show that a leading node does not respond, until it 
   const [reason, troubled] = shown()
   match(String(reason), /^the state of a partition is unknown: .*node 2/)
   equal(troubled, 1)
+  const { health, lagMax, lagMsMax } = nodes.engines[1].describeLink('west')
+  deepEqual([health.level, health.reasons[0]?.code, lagMax, lagMsMax], ['UNKNOWN', 'NODE_UNREACHABLE', null, null])
   nodes.silent.clear()
   await nodes.advance(2000)
   deepEqual(shown(), [null, 0])

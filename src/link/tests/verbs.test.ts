@@ -75,7 +75,7 @@ test('a dry run shows the same rows and changes nothing', async () => {
   equal(world.engine.describeMirror('west', 'orders').status, 'ACTIVE')
   const [real] = await failover(world, { names: ['orders'] })
   deepEqual(real?.partitions, [{ partition: 0, endOffset: 4, stopOffset: 3, lastKnownLag: 0, waitingFor: null }])
-  deepEqual({ ...dry, lags: [] }, { ...real, lags: [] })
+  deepEqual({ ...dry, lags: [] }, { ...real, lags: [], health: { level: 'HEALTHY', reasons: [] } })
   equal((await failover(world, { names: ['orders'] }, true))[0]?.errorCode, 400)
   await world.engine.stop()
 })

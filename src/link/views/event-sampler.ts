@@ -5,9 +5,10 @@
 
 import type { Clock, Timer } from '../../core/clock.ts'
 import { scanPeriodMs } from '../../core/scan-period.ts'
-import type { LinkView, MirrorLagView, MirrorStatus } from '../api/engine-api.ts'
-import type { LagEvent } from '../api/event-api.ts'
+import type { LinkView, MirrorHealth, MirrorStatus } from '../api/engine-api.ts'
+import type { HealthCode } from '../api/health-api.ts'
 import type { EventLog } from './event-log.ts'
+import type { LagSummary } from './lag-view.ts'
 
 /** A mirror as the sampler sees it. */
 export interface SampledMirror {
@@ -15,6 +16,7 @@ export interface SampledMirror {
   readonly mirrorTopicName: string
   readonly status: MirrorStatus
   readonly reason: string | null
+  readonly health: MirrorHealth
 }
 
 export interface EventSamplerOptions {
@@ -22,7 +24,7 @@ export interface EventSamplerOptions {
   readonly links: () => readonly LinkView[]
   readonly mirrors: () => readonly SampledMirror[]
   /** Asked for only while somebody listens. */
-  readonly lags: (mirror: SampledMirror) => readonly MirrorLagView[]
+  readonly lags: (mirror: SampledMirror) => LagSummary
   readonly clock: Clock
 }
 
@@ -41,6 +43,8 @@ export class EventSampler {
   /** As they were told last; undefined = nothing yet, which is no change. */
   #links: Map<string, LinkView> | undefined
   #statuses = new Map<string, MirrorStatus>()
+  /** The worst cause of each active mirror that has one, as it was told last. */
+  #causes = new Map<string, HealthCode>()
 
   constructor(options: EventSamplerOptions) {
     this.#o = options
@@ -73,6 +77,7 @@ export class EventSampler {
     this.#lookAtLinks(links)
     const mirrors = this.#o.mirrors()
     this.#lookAtMirrors(mirrors)
+    this.#lookAtHealth(mirrors)
     if (!events.hasListeners || clock.monotonicMs() - this.#lagsToldMs < lagPeriodMs) return
     this.#lagsToldMs = clock.monotonicMs()
     this.#tellLags(links, mirrors)
@@ -115,16 +120,34 @@ export class EventSampler {
     }
   }
 
+  /** Other statuses have events of their own. Every new mirror and leader passes through the starting causes. */
+  #lookAtHealth(mirrors: readonly SampledMirror[]): void {
+    const timeMs = this.#o.clock.nowMs()
+    const before = this.#causes
+    this.#causes = new Map()
+    for (const { linkName, mirrorTopicName, status, health } of mirrors) {
+      if (status !== 'ACTIVE') continue
+      const name = `${linkName}/${mirrorTopicName}`
+      const cause = health.reasons.find(({ code }) => code !== 'LAG_UNKNOWN' && code !== 'NOT_CAUGHT_UP')
+      const code = cause?.code ?? (health.level === 'HEALTHY' ? undefined : before.get(name))
+      if (code !== undefined) this.#causes.set(name, code)
+      if (code === before.get(name)) continue
+      const shown = { status, previousStatus: status, health: health.level, reason: cause?.message ?? null }
+      this.#o.events.add({ type: 'state', timeMs, linkName, mirrorTopicName, event: 'health', ...shown })
+    }
+  }
+
   #tellLags(links: readonly LinkView[], mirrors: readonly SampledMirror[]): void {
     const timeMs = this.#o.clock.nowMs()
     const byLink = Map.groupBy(
       mirrors.filter(({ status }) => status !== 'STOPPED'),
       ({ linkName }) => linkName,
     )
-    for (const { name: linkName, mirroredBytes } of links) {
-      const topics = (byLink.get(linkName) ?? []).map(mirror => lagOf(mirror, this.#o.lags(mirror)))
-      const lagMax = largest(topics.map(topic => topic.lagMax))
-      const lagMsMax = largest(topics.map(({ lagMs }) => lagMs))
+    for (const { name: linkName, lagMax, lagMsMax, mirroredBytes } of links) {
+      const topics = (byLink.get(linkName) ?? []).map(mirror => ({
+        mirrorTopicName: mirror.mirrorTopicName,
+        ...this.#o.lags(mirror),
+      }))
       this.#o.events.tell({ type: 'lag', timeMs, linkName, lagMax, lagMsMax, mirroredBytes, topics })
     }
   }
@@ -132,21 +155,3 @@ export class EventSampler {
 
 /** Times of success change all the time, and tell nothing. */
 const outcomeOf = ({ state, errors }: LinkView['tasks'][number]): string => JSON.stringify([state, errors])
-
-function lagOf({ mirrorTopicName }: SampledMirror, lags: readonly MirrorLagView[]): LagEvent['topics'][number] {
-  const known = lags.flatMap(({ lag }) => (lag === null ? [] : [lag]))
-  const lagTotal = known.length === lags.length ? known.reduce((sum, lag) => sum + lag, 0) : null
-  return {
-    mirrorTopicName,
-    lagMax: largest(lags.map(({ lag }) => lag)),
-    lagTotal,
-    lagMs: largest(lags.map(({ lagMs }) => lagMs)),
-  }
-}
-
-/** The largest that is known; null = none is. */
-function largest(values: readonly (number | null)[]): number | null {
-  let found: number | null = null
-  for (const value of values) if (value !== null && (found === null || value > found)) found = value
-  return found
-}

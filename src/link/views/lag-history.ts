@@ -4,7 +4,7 @@ import type { CatchUpView, LagHistoryApi, LagSample } from '../api/engine-api.ts
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Backlog, CatchUpEstimator } from './catch-up.ts'
-import { type LagParts, type LagReading, readLag } from './lag-view.ts'
+import { type LagParts, type LagReading, readLag, worstLag } from './lag-view.ts'
 
 /** A multiple of the period of the other nodes' reports. Otherwise their throughput would appear to oscillate. */
 const PERIOD_MS = 4000
@@ -68,7 +68,7 @@ export class LagHistory implements LagHistoryApi {
   catchUp(link: string, topic?: string): CatchUpView | null {
     const { series, mirrors } = this.#find(link, topic)
     const atMs = this.#parts.clock.monotonicMs()
-    const readings = mirrors.filter(isMirrored).map(record => readLag(this.#parts, record, atMs))
+    const readings = mirrors.filter(isMirrored).map(record => readLag(this.#parts, record))
     const backlog = topic === undefined ? linkBacklog(readings) : readings[0]
     return backlog ? (series?.estimator ?? new CatchUpEstimator()).estimate(backlog, atMs) : null
   }
@@ -90,10 +90,9 @@ export class LagHistory implements LagHistoryApi {
     this.#rounds = [...this.#rounds.slice(1 - SAMPLES_MAX), { round, timeMs: Math.round(clock.nowMs()), atMs }]
     for (const { linkId } of desired.links()) {
       const readings: LagReading[] = []
-      let lagMax: number | null = null
       let linkRate = Number.NaN
       for (const record of desired.mirrorsOf(linkId).filter(isMirrored)) {
-        const reading = readLag(this.#parts, record, atMs)
+        const reading = readLag(this.#parts, record)
         const series = this.#seriesOf(record.topicId)
         // The counter restarts when the link reconnects or a leader moves.
         const bytes = reading.mirroredBytes - series.lastBytes
@@ -102,10 +101,10 @@ export class LagHistory implements LagHistoryApi {
         series.append(round, reading.lag, rate)
         series.estimator.record(reading, atMs)
         readings.push(reading)
-        if (reading.lagMax !== null) lagMax = Math.max(lagMax ?? 0, reading.lagMax)
         if (rate >= 0) linkRate = (linkRate || 0) + rate
       }
       const series = this.#seriesOf(linkId)
+      const lagMax = worstLag(readings.map(({ lagMax: lag, isFollowing }) => ({ lag, isFollowing })))
       series.append(round, lagMax, linkRate)
       series.estimator.record(linkBacklog(readings), atMs)
     }

@@ -2,23 +2,25 @@
  * How far mirrors are behind, partition by partition: figures of this node for what it leads, of other nodes for the
  * rest.
  */
-import type { LinkView, MirrorLagView } from '../api/engine-api.ts'
+import type { MirrorLagView } from '../api/engine-api.ts'
 import type { PartitionReport } from '../api/node-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
-import { PartitionFigures } from '../mirror/partition/partition-figures.ts'
+import { PartitionFigures, type PartitionProgress } from '../mirror/partition/partition-figures.ts'
+import type { PartitionReplicas } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
 import type { Backlog } from './catch-up.ts'
+import type { PartitionFacts } from './mirror-health.ts'
 
-/** What is known of a mirror beside its record. */
+/** What is known of a mirror beside its record, at one moment. */
 export interface Live {
   readonly runtime: LinkRuntime | undefined
   /** What runs of it on this node. */
   readonly topic: MirrorTopic | undefined
-  /** What the leader of each partition says is wrong with it, or why the leader does not report. */
-  readonly troubles: readonly Pick<PartitionReport, 'reason' | 'silentMs'>[]
+  /** Index = partition. */
+  readonly partitions: readonly (PartitionFacts & { readonly report: PartitionProgress | undefined })[]
 }
 
 export type LagParts = Pick<OperationContext, 'nodes' | 'destination' | 'clock' | 'runtime'>
@@ -28,18 +30,12 @@ type Figures = PartitionFigures | PartitionReport
 
 export function liveOf(context: LagParts, record: MirrorRecord): Live {
   const nowMs = context.clock.monotonicMs()
-  const leaderTrouble = context.nodes.reports.leaderTrouble(record.topicId)
-  const unreported = {
-    reason: leaderTrouble ? `the state of a partition is unknown: ${leaderTrouble}` : null,
-    silentMs: null,
-  }
-  const troubles = figuresOf(context, record).map(figures => {
-    if (figures === undefined) return unreported
-    if (!(figures instanceof PartitionFigures)) return figures
-    const { reason = null, silentSinceMs } = figures
-    return { reason, silentMs: silentSinceMs === undefined ? null : nowMs - silentSinceMs }
-  })
-  return { runtime: context.runtime(record.linkId), topic: runningTopic(context, record), troubles }
+  const partitions = currentFigures(context, record).map(({ figures, replicas }) => ({
+    replicas,
+    report: figures instanceof PartitionFigures ? figures.progressAt(nowMs) : figures,
+    leaderError: figures ? undefined : context.nodes.reports.leaderTrouble(record.topicId, replicas?.leader?.id),
+  }))
+  return { runtime: context.runtime(record.linkId), topic: runningTopic(context, record), partitions }
 }
 
 function runningTopic(context: LagParts, { linkId, mirrorTopic, topicId }: MirrorRecord): MirrorTopic | undefined {
@@ -47,23 +43,36 @@ function runningTopic(context: LagParts, { linkId, mirrorTopic, topicId }: Mirro
   return running?.topicId === topicId ? running : undefined
 }
 
-/** Index = partition; undefined = nobody knows. */
-function figuresOf(context: LagParts, record: MirrorRecord): (Figures | undefined)[] {
+/**
+ * The figures of each partition's current leader. A former leader would still show a lag of 0, and so would this node
+ * while it cannot know whether it leads.
+ */
+function currentFigures(
+  context: LagParts,
+  record: MirrorRecord,
+): { readonly figures: Figures | undefined; readonly replicas: PartitionReplicas | undefined }[] {
   const own = runningTopic(context, record)?.figures
   const { nodes, destination } = context
+  const { replication } = destination
   const { topicId } = record
-  return record.startOffsets.map((_, partition) =>
-    destination.leads(topicId, partition) ? own?.[partition] : nodes.reports.of(topicId, partition),
-  )
+  const isStale = replication?.staleReason() !== undefined
+  return record.startOffsets.map((_, partition) => {
+    if (isStale || record.state === 'STOPPED') return { figures: undefined, replicas: undefined }
+    const replicas = replication?.replicasOf(topicId, partition)
+    if (destination.leads(topicId, partition)) return { figures: own?.[partition], replicas }
+    return { figures: nodes.reports.of(topicId, partition, replicas && (replicas.leader?.id ?? -1)), replicas }
+  })
 }
 
-/** What the leader of one partition of a mirror says of it; undefined = nobody knows. */
+/** The last report of one partition, even from a former leader; undefined = nobody knows. Stop points record it. */
 export function partitionReportOf(
   context: LagParts,
   record: MirrorRecord,
   partition: number,
 ): PartitionReport | undefined {
-  return reportOf(context, record, figuresOf(context, record)[partition])
+  const { topicId } = record
+  if (!context.destination.leads(topicId, partition)) return context.nodes.reports.of(topicId, partition)
+  return reportOf(context, record, runningTopic(context, record)?.figures[partition])
 }
 
 const reportOf = ({ clock }: LagParts, { topicId }: MirrorRecord, figures: Figures | undefined) =>
@@ -71,13 +80,13 @@ const reportOf = ({ clock }: LagParts, { topicId }: MirrorRecord, figures: Figur
 
 /** One row per partition; live figures where its leader tells them, the stop record for what is stopped. */
 export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView[] {
-  return figuresOf(context, record).map((figures, partition) => {
+  return currentFigures(context, record).map(({ figures }, partition) => {
     const failure = record.failures.find(failed => failed.partition === partition)
     const state = partitionState(record, failure !== undefined)
     const isLedHere = context.destination.leads(record.topicId, partition)
     const report = reportOf(context, record, figures)
     if (!report) return { ...unknownLag(record, partition), state, reason: failure?.reason ?? null, isLedHere }
-    const { topicId: _topicId, silentMs: _silentMs, ...shown } = report
+    const { topicId: _id, silentMs: _silent, reasonKind: _kind, unreplicatedMs: _waited, ...shown } = report
     return { ...shown, state, reason: failure?.reason ?? report.reason, isLedHere }
   })
 }
@@ -103,30 +112,54 @@ function unknownLag(
   }
 }
 
-/** Of mirrors that follow their sources: the largest lags (null = not known of any), and what they have copied. */
-export function copyFigures(
-  context: LagParts,
-  mirrors: readonly MirrorRecord[],
-): Pick<LinkView, 'lagMax' | 'lagMsMax' | 'mirroredBytes'> {
-  let lagMax: number | null = null
-  let lagMsMax: number | null = null
-  let mirroredBytes = 0
-  const nowMs = context.clock.monotonicMs()
-  for (const record of mirrors)
-    for (const figures of record.state === 'STOPPED' ? [] : figuresOf(context, record)) {
-      mirroredBytes += figures?.mirroredBytes ?? 0
-      const { lag = null, lagMs = null } = (figures instanceof PartitionFigures ? figures.lagsAt(nowMs) : figures) ?? {}
-      if (lag !== null) lagMax = Math.max(lagMax ?? 0, lag)
-      if (lagMs !== null) lagMsMax = Math.max(lagMsMax ?? 0, lagMs)
-    }
-  return { lagMax, lagMsMax, mirroredBytes }
+export interface LagSummary {
+  readonly lagMax: number | null
+  readonly lagTotal: number | null
+  readonly lagMs: number | null
 }
+
+type PartitionLag = Pick<MirrorLagView, 'lag' | 'lagMs'> | undefined
+
+/** A value is null if that of any partition is unknown, which includes source partitions that the mirror lacks. */
+export function summarizeLag(partitions: readonly PartitionLag[], sourcePartitions = 0): LagSummary {
+  const start = sourcePartitions > partitions.length ? null : 0
+  let lagMax: number | null = start
+  let lagTotal: number | null = start
+  let lagMs: number | null = start
+  for (const partition of partitions) {
+    const lag = partition?.lag ?? null
+    lagMax = largerOf(lagMax, lag)
+    lagTotal = lagTotal === null || lag === null ? null : lagTotal + lag
+    lagMs = largerOf(lagMs, partition?.lagMs ?? null)
+  }
+  return { lagMax, lagTotal, lagMs }
+}
+
+const largerOf = (a: number | null, b: number | null): number | null =>
+  a === null || b === null ? null : Math.max(a, b)
+
+export const liveLag = ({ partitions, topic }: Live): LagSummary =>
+  summarizeLag(
+    partitions.map(({ report }) => report),
+    topic?.sourcePartitions,
+  )
+
+/** The worst of these mirrors. A paused or failed mirror has no lag after a restart, which must not hide the others'. */
+export function worstLag(
+  mirrors: readonly { readonly lag: number | null; readonly isFollowing: boolean }[],
+): number | null {
+  const lags = mirrors.filter(({ lag, isFollowing }) => isFollowing || lag !== null).map(({ lag }) => lag)
+  return lags.length === 0 ? null : lags.reduce(largerOf)
+}
+
+export const isFollowing = (record: MirrorRecord): boolean =>
+  followsSource(record.state) && !record.held && record.stopping === undefined
 
 /** A partition with a smaller time lag is keeping up with live traffic. */
 const BEHIND_MS = 5000
 
 export interface LagReading extends Backlog {
-  /** The largest known partition lag. */
+  /** The largest partition lag. */
   readonly lagMax: number | null
   /** NaN while the leader of a partition does not report. */
   readonly mirroredBytes: number
@@ -135,26 +168,22 @@ export interface LagReading extends Backlog {
 }
 
 /** Sums up a mirror's partitions without building their views, because it runs periodically for all of them. */
-export function readLag(context: LagParts, record: MirrorRecord, atMs: number): LagReading {
-  const runtime = context.runtime(record.linkId)
-  const isFollowing = followsSource(record.state) && !record.held
-  let isStalled = !isFollowing || runtime?.health.state !== 'ACTIVE' || runtime.configs.must('cluster.link.paused')
-  let total: number | null = 0
-  let lagMax: number | null = null
+export function readLag(context: LagParts, record: MirrorRecord): LagReading {
+  const live = liveOf(context, record)
+  const { runtime, partitions } = live
+  const follows = isFollowing(record)
+  let isStalled = !follows || runtime?.health.state !== 'ACTIVE' || runtime.configs.must('cluster.link.paused')
   let mirroredBytes = 0
   let isBehind = false
-  for (const figures of figuresOf(context, record)) {
-    const isLocal = figures instanceof PartitionFigures
-    const { lag = null, lagMs = null } = (isLocal ? figures.lagsAt(atMs) : figures) ?? {}
-    mirroredBytes += figures?.mirroredBytes ?? Number.NaN
-    total = total === null || lag === null ? null : total + lag
-    if (lag !== null) lagMax = Math.max(lagMax ?? 0, lag)
-    if (!lag) continue
+  for (const { report } of partitions) {
+    mirroredBytes += report?.mirroredBytes ?? Number.NaN
+    if (!report?.lag) continue
     // The time lag is null until the partition has caught up once.
-    isBehind ||= lagMs === null || lagMs >= BEHIND_MS
-    isStalled ||= isLocal ? figures.silentSinceMs !== undefined : figures?.silentMs !== null
+    isBehind ||= report.lagMs === null || report.lagMs >= BEHIND_MS
+    isStalled ||= report.silentMs !== null
   }
-  return { lag: total, lagMax, mirroredBytes, partitions: record.startOffsets.length, isBehind, isStalled, isFollowing }
+  const { lagTotal: lag, lagMax } = liveLag(live)
+  return { lag, lagMax, mirroredBytes, partitions: partitions.length, isBehind, isStalled, isFollowing: follows }
 }
 
 export function partitionState(record: MirrorRecord, failed: boolean): MirrorLagView['state'] {

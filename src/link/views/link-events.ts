@@ -6,7 +6,7 @@ import type { StateChangeRecord } from '../state/records/record-codec.ts'
 import { recordKinds } from '../state/records/state-key.ts'
 import { EventLog } from './event-log.ts'
 import { EventSampler } from './event-sampler.ts'
-import { lagViews } from './lag-view.ts'
+import { liveLag, liveOf } from './lag-view.ts'
 import { linkView } from './link-view.ts'
 import { shownMirror, type ViewParts } from './mirror-view.ts'
 
@@ -28,7 +28,7 @@ export class LinkEvents implements EventsApi {
       lags: ({ linkName, mirrorTopicName }) => {
         const link = desired.linkByName(linkName)
         const record = link && desired.mirror(link.linkId, mirrorTopicName)
-        return record ? lagViews(context, record) : []
+        return record ? liveLag(liveOf(context, record)) : { lagMax: null, lagTotal: null, lagMs: null }
       },
       clock,
     })

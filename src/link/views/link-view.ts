@@ -4,6 +4,7 @@ import type { LinkState, LinkView } from '../api/engine-api.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
+import { linkHealthView } from './link-health-view.ts'
 import { categoryCounts, linkFigures, type ViewParts } from './mirror-view.ts'
 
 /** Sync tasks; those that this version does not run are NOT_CONFIGURED. */
@@ -21,6 +22,10 @@ export const taskNames = [
 
 export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const mirrors = context.desired.mirrorsOf(link.linkId)
+  const state = stateOf(context, link)
+  const tasks = taskNames.map(name => taskView(context, link, name))
+  const { shown, ...figures } = linkFigures(context, mirrors)
+  const staleReason = context.destination.replication?.staleReason()
   return {
     name: link.name,
     linkId: link.linkId,
@@ -30,14 +35,15 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     destinationClusterId: link.mode === 'SOURCE' ? (link.remoteClusterId ?? null) : null,
     remoteClusterId: link.mode === 'BIDIRECTIONAL' ? (link.remoteClusterId ?? null) : null,
     topicNames: mirrors.map(mirror => mirror.mirrorTopic).sort(),
-    ...healthOf(context, link),
+    ...state,
+    health: linkHealthView({ ...state, tasks, staleReason, mirrors: shown }),
     heldBackMs: context.runtime(link.linkId)?.heldBackMs ?? 0,
-    ...linkFigures(context, mirrors),
+    ...figures,
     strandedMirrors: mirrors.filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records).length,
     groupOffsets: context.runtime(link.linkId)?.groupStates.counts ?? { synced: 0, skipped: new Map() },
     ownedAcls: context.desired.ownedAcls(link.linkId).length,
     categoryCounts: categoryCounts(mirrors),
-    tasks: taskNames.map(name => taskView(context, link, name)),
+    tasks,
   }
 }
 
@@ -71,7 +77,7 @@ function taskView(context: ViewParts, link: LinkRecord, name: string): LinkView[
   return { name, state: errors.length > 0 ? 'IN_ERROR' : 'ACTIVE', errors, lastSuccessMs }
 }
 
-function healthOf(
+function stateOf(
   context: ViewParts,
   link: LinkRecord,
 ): Pick<LinkView, 'state' | 'error' | 'errorMessage' | 'errorSinceMs'> {

@@ -2,26 +2,41 @@
 
 import { mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { LinkView, MirrorHistoryEntry, MirrorStatus, MirrorView, ReversalView } from '../api/engine-api.ts'
-import type { MirrorTopic } from '../mirror/mirror-topic.ts'
+import type {
+  AlterMirrorRow,
+  LinkView,
+  MirrorHistoryEntry,
+  MirrorStatus,
+  MirrorView,
+  ReversalView,
+} from '../api/engine-api.ts'
+import type { HealthCode } from '../api/health-api.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
-import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { verbsOf } from '../state/transition.ts'
 import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
-import { loopMessage } from '../tasks/topics/chain-check.ts'
-import { copyFigures, type Live, lagViews, liveOf, partitionState } from './lag-view.ts'
-import { deleteRetentionRatio, withTombstoneRisk } from './tombstone-risk.ts'
+import { type HealthParts, healthOf, pendingReason } from './health-facts.ts'
+import {
+  isFollowing,
+  type Live,
+  lagViews,
+  liveLag,
+  liveOf,
+  partitionState,
+  summarizeLag,
+  worstLag,
+} from './lag-view.ts'
+import { deleteRetentionRatio } from './tombstone-risk.ts'
 
-export type ViewParts = Pick<OperationContext, 'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime'>
+export type ViewParts = HealthParts
 
 export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView {
-  const { topic } = liveOf(context, record)
+  const live = liveOf(context, record)
+  const { topic } = live
   const lags = lagViews(context, record)
-  const known = lags.flatMap(({ lagMs }) => (lagMs === null ? [] : [lagMs]))
   const firstFailure = record.failures[0]
   return {
-    ...shownMirror(context, record),
+    ...shownMirror(context, record, live),
     sourceTopicName: record.sourceTopic,
     isTopicDeleted: record.state === 'STOPPED' && !context.destination.topicById(record.topicId),
     numPartitions: record.startOffsets.length,
@@ -29,8 +44,8 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
     error: record.state === 'FAILED' ? (firstFailure?.error ?? 'UNKNOWN') : 'NO_ERROR',
     held: record.held,
     stateTimeMs: record.stateTimeMs,
-    lagMs: known.length > 0 && known.length === lags.length ? Math.max(...known) : null,
-    deleteRetentionRatio: deleteRetentionRatio(context, record),
+    ...summarizeLag(lags, topic?.sourcePartitions),
+    deleteRetentionRatio: deleteRetentionRatio(context, record, live),
     allowedActions: record.stopping === undefined ? actionsOf(context, record) : ['failover', 'delete'],
     stateTransitionErrors: record.state === 'PENDING_STOPPED' ? [...(topic?.promotion?.errors ?? [])] : [],
     stopPoints: record.stopPoints.map(({ partition, stopOffset, lastSourceEpoch, timeMs }) => ({
@@ -65,25 +80,28 @@ export function mirrorViews(
     .sort((a, b) => (a.mirrorTopicName < b.mirrorTopicName ? -1 : 1))
 }
 
-/** Nothing new comes to a mirror in a loop, which nothing else would say. */
-function loopReason({ chains }: ViewParts, record: MirrorRecord): string | null {
-  const chain = chains.of(record)
-  return record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : null
-}
-
 /** What is shown of a mirror instead of all of it. */
 export function shownMirror(
   context: ViewParts,
   record: MirrorRecord,
-): Pick<MirrorView, 'linkName' | 'mirrorTopicName' | 'status' | 'reason'> {
-  const live = liveOf(context, record)
+  live: Live = liveOf(context, record),
+): Pick<MirrorView, 'linkName' | 'mirrorTopicName' | 'status' | 'reason' | 'health'> {
+  const health = healthOf(context, record, live)
   const status = statusOf(record, live)
   return {
     linkName: context.desired.link(record.linkId)?.name ?? record.linkId,
     mirrorTopicName: record.mirrorTopic,
     status,
-    reason: withTombstoneRisk(context, record, reasonOf(record, { status, ...live }) ?? loopReason(context, record)),
+    reason: reasonOf(record, live, { status, health }),
+    health,
   }
+}
+
+/** Adds the mirror's health to the row of a dry run. */
+export function withHealth(context: ViewParts, linkName: string, row: AlterMirrorRow): AlterMirrorRow {
+  const link = context.desired.linkByName(linkName)
+  const record = link && context.desired.mirror(link.linkId, row.mirrorTopicName)
+  return record ? { ...row, health: healthOf(context, record, liveOf(context, record)) } : row
 }
 
 /** The newest first. */
@@ -112,52 +130,74 @@ export function categoryCounts(mirrors: readonly MirrorRecord[]): LinkView['cate
 
 const PROBLEMS_MAX = 5
 
-/** Of mirrors that follow their sources: the largest lags (null = not known of any), what they have copied; and how many are how. */
-export function linkFigures(
-  context: ViewParts,
-  mirrors: readonly MirrorRecord[],
-): Pick<LinkView, 'lagMax' | 'lagMsMax' | 'mirroredBytes' | 'mirrorCounts' | 'troubledMirrors' | 'mirrorProblems'> {
+type MirrorSummary = Pick<
+  LinkView,
+  'lagMax' | 'lagMsMax' | 'mirroredBytes' | 'mirrorCounts' | 'troubledMirrors' | 'mirrorProblems'
+> & { readonly shown: readonly ReturnType<typeof shownMirror>[] }
+
+/** Sums up the mirrors of a link. */
+export function linkFigures(context: ViewParts, mirrors: readonly MirrorRecord[]): MirrorSummary {
   const mirrorProblems: LinkView['mirrorProblems'][number][] = []
   const counts = new Map<MirrorStatus, number>()
   let troubledMirrors = 0
-  for (const record of mirrors) {
-    const { status, reason } = shownMirror(context, record)
+  let mirroredBytes = 0
+  const rows = mirrors.map(record => {
+    const live = liveOf(context, record)
+    for (const { report } of live.partitions) mirroredBytes += report?.mirroredBytes ?? 0
+    return { ...shownMirror(context, record, live), ...liveLag(live), isFollowing: isFollowing(record) }
+  })
+  for (const { mirrorTopicName: topic, status, reason } of rows) {
     counts.set(status, (counts.get(status) ?? 0) + 1)
     if (reason === null || !['ACTIVE', 'FAILED', 'SOURCE_UNAVAILABLE'].includes(status)) continue
     if (status === 'ACTIVE') troubledMirrors++
     if (mirrorProblems.filter(problem => problem.status === status).length < PROBLEMS_MAX)
-      mirrorProblems.push({ topic: record.mirrorTopic, status, reason })
+      mirrorProblems.push({ topic, status, reason })
   }
-  const mirrorCounts = [...counts].map(([status, count]) => ({ status, count }))
-  return { ...copyFigures(context, mirrors), mirrorCounts, troubledMirrors, mirrorProblems }
+  return {
+    lagMax: worstLag(rows.map(({ lagMax: lag, isFollowing }) => ({ lag, isFollowing }))),
+    lagMsMax: worstLag(rows.map(({ lagMs: lag, isFollowing }) => ({ lag, isFollowing }))),
+    mirroredBytes,
+    mirrorCounts: [...counts].map(([status, count]) => ({ status, count })),
+    troubledMirrors,
+    mirrorProblems,
+    shown: rows,
+  }
 }
 
 /** ACTIVE is replaced while the link or the source is not. */
-function statusOf(record: MirrorRecord, { runtime, troubles }: Live): MirrorStatus {
+function statusOf(record: MirrorRecord, { runtime, partitions }: Live): MirrorStatus {
   if (record.state !== 'ACTIVE' || record.stopping !== undefined || !runtime) return record.state
   if (runtime.configs.must('cluster.link.paused')) return 'LINK_PAUSED'
   if (runtime.health.state === 'FAILED') return 'LINK_FAILED'
   const limitMs = runtime.configs.must('availability.check.ms')
-  const silent = troubles.some(({ silentMs }) => silentMs !== null && silentMs >= limitMs)
+  const silent = partitions.some(({ report }) => (report?.silentMs ?? -1) >= limitMs)
   return runtime.health.state === 'UNAVAILABLE' || silent ? 'SOURCE_UNAVAILABLE' : record.state
 }
 
+/** With these the mirror still follows its source. They appear in its health, but not in `reason`. */
+const advisories: ReadonlySet<HealthCode> = new Set([
+  'NO_COORDINATOR',
+  'LAG_UNKNOWN',
+  'BROKER_OUT_OF_SYNC',
+  'TOMBSTONES_AT_RISK',
+  'TASK_FAILING',
+  'LAGGING',
+  'NOT_CAUGHT_UP',
+])
+
+/** The released field `reason`: why the mirror is in its state, or what keeps an active one from following its source. */
 function reasonOf(
   record: MirrorRecord,
-  { runtime, topic, troubles, status }: Live & { status: MirrorStatus },
+  live: Live,
+  { status, health: { reasons } }: Pick<MirrorView, 'status' | 'health'>,
 ): string | null {
-  if (record.state === 'PENDING_STOPPED' && record.stopping === undefined) return promotionReason(record, topic)
-  if (record.state !== 'ACTIVE' || record.stopping !== undefined) return record.reason ?? null
-  const trouble = troubles.find(({ reason }) => reason !== null)?.reason
-  return (status === 'ACTIVE' ? trouble : (runtime?.health.message ?? trouble)) ?? null
-}
-
-/** What a promote waits for; the first thing of many. */
-function promotionReason({ reason }: MirrorRecord, topic: MirrorTopic | undefined): string | null {
-  const { waiting = [], errors = [] } = topic?.promotion ?? {}
-  const partition = waiting.findIndex(text => text !== undefined)
-  if (partition >= 0) return `waiting for partition ${partition}: ${waiting[partition]}`
-  return errors[0] === undefined ? (reason ?? null) : `waiting: ${errors[0].message}`
+  const isActive = record.state === 'ACTIVE' && record.stopping === undefined
+  const ofLink = status === 'ACTIVE' ? undefined : live.runtime?.health.message
+  const cause = isActive
+    ? (ofLink ?? reasons.find(({ code }) => !advisories.has(code))?.message)
+    : pendingReason(record, live)
+  const risk = reasons.find(({ code }) => code === 'TOMBSTONES_AT_RISK')?.message
+  return [cause, risk].filter(text => typeof text === 'string').join('; ') || null
 }
 
 /** How a topic that changes roles is shown: with what is known of its counterpart. Called by the view of mirrors. */

@@ -2,7 +2,7 @@
 
 import { compactionOf } from '../mirror/gaps/compaction.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { copyFigures, type LagParts } from './lag-view.ts'
+import type { LagParts, Live } from './lag-view.ts'
 
 const warningRatio = 0.5
 /** With a lower delete.retention.ms, the latency of a healthy mirror would raise the warning. */
@@ -16,25 +16,27 @@ function deleteRetentionMsOf({ destination }: LagParts, record: MirrorRecord): n
 }
 
 /** The mirror's lag in time, divided by its delete.retention.ms. */
-export function deleteRetentionRatio(context: LagParts, record: MirrorRecord): number | undefined {
+export function deleteRetentionRatio(context: LagParts, record: MirrorRecord, live: Live): number | undefined {
   const retentionMs = deleteRetentionMsOf(context, record)
   if (retentionMs === undefined) return undefined
   // The measured lag does not survive a restart. The time of a state change does.
   const haltedMs =
     record.state === 'PAUSED' || record.state === 'FAILED' ? context.clock.nowMs() - record.stateTimeMs : 0
-  return Math.max(haltedMs, copyFigures(context, [record]).lagMsMax ?? 0) / Math.max(retentionMs, retentionMsMin)
+  const lagMs = live.partitions.reduce(
+    (most, { report }) => Math.max(most, report?.lagMs ?? report?.behindMs ?? 0),
+    haltedMs,
+  )
+  return lagMs / Math.max(retentionMs, retentionMsMin)
 }
 
-/** Adds the warning, if one is due, to the reason that a mirror shows. */
-export function withTombstoneRisk(context: LagParts, record: MirrorRecord, reason: string | null): string | null {
-  const ratio = deleteRetentionRatio(context, record) ?? 0
-  if (ratio < warningRatio) return reason
+/** The warning, if one is due. */
+export function tombstoneRisk(context: LagParts, record: MirrorRecord, live: Live): string | undefined {
+  const ratio = deleteRetentionRatio(context, record, live) ?? 0
+  if (ratio < warningRatio) return undefined
   const limit = `delete.retention.ms (${deleteRetentionMsOf(context, record)})`
-  const warning =
-    ratio < 1
-      ? `the lag exceeds half of ${limit}: catch up, or raise it at the source before tombstones expire`
-      : `the lag exceeds ${limit}: the source may remove tombstones and transaction markers that are not mirrored`
-  return reason === null ? warning : `${reason}; ${warning}`
+  return ratio < 1
+    ? `the lag exceeds half of ${limit}: catch up, or raise it at the source before tombstones expire`
+    : `the lag exceeds ${limit}: the source may remove tombstones and transaction markers that are not mirrored`
 }
 
 export function pauseWarnings(context: LagParts, record: MirrorRecord): string[] {

@@ -10,6 +10,23 @@ export function controllerFaults(heartbeatAgeMs: number | undefined, intervalMs:
   return [`no controller has accepted a heartbeat for ${Math.round(heartbeatAgeMs / 1000)} s`]
 }
 
+/** Why the node cannot know the state of its mirrors. Undefined while it follows the controller. */
+export function staleMetadata(of: {
+  readonly nodeId: number
+  readonly observer: { readonly failure: Error | undefined }
+  readonly membership: { readonly heartbeatAgeMs: number | undefined }
+  readonly heartbeatIntervalMs: number
+}): string | undefined {
+  const { nodeId, observer, membership, heartbeatIntervalMs } = of
+  if (observer.failure) return `node ${nodeId} no longer applies the cluster metadata: ${observer.failure.message}`
+  const [fault] = controllerFaults(membership.heartbeatAgeMs, heartbeatIntervalMs)
+  if (fault === undefined) return undefined
+  return (
+    `node ${nodeId} is cut off from the controller quorum and may no longer lead its partitions: ${fault}. ` +
+    'Check the controllers and the network path to them, or query another node'
+  )
+}
+
 export function stateTopicFaults(image: MetadataImage): string[] {
   const partition = topicByName(image, stateTopicName)?.partitions[0]
   if (!partition) return []

@@ -33,6 +33,8 @@ export interface DestinationParts {
   /** Is this node the link coordinator, as far as the metadata say? */
   readonly coordinates: () => boolean
   readonly nodeLogs: Pick<NodeLogs, 'call'>
+  /** Why this node's metadata may be outdated. */
+  readonly staleReason: () => string | undefined
   /** Looked up when it is needed: the engine is made with the destination. */
   readonly fences: () => Omit<MirrorReclaimOptions, 'fork'>
 }
@@ -58,6 +60,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   const destination = new JoinedDestination({
     ...{ brokerId, file, controller, replicas, hasAuthorizer, random, fence, client, nodeLogs: parts.nodeLogs },
     brokers: connections,
+    staleReason: parts.staleReason,
     transactions: new TransactionAborts({ image, brokers: connections }),
     reclaim: new MirrorReclaim({
       leadershipOf: (...of) => fences().leadershipOf(...of),

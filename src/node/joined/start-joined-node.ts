@@ -35,6 +35,7 @@ import { monitorDisk, storageMetrics, storageProblems } from '../storage-health.
 import { setAsideStrayLogs } from '../stray-logs.ts'
 import { aclWarnings } from './check-brokers.ts'
 import { clusterConnections } from './cluster-connections.ts'
+import { staleMetadata } from './cluster-faults.ts'
 import { controllerOfCoordinators } from './coordinator-topics.ts'
 import { beginIncarnation, leaveCluster } from './incarnation-life.ts'
 import { prepareInternalTopics } from './internal-topics.ts'
@@ -130,8 +131,9 @@ async function openReplicas({ settings, environment, startup }: Start, cluster: 
 }
 
 /** The link engine, which does not run yet, what it says about topics, and the coordinators. */
-async function makeLinks({ settings, environment, startup }: Start, { controller }: Cluster, storage: Storage) {
+async function makeLinks({ settings, environment, startup }: Start, cluster: Cluster, storage: Storage) {
   const { logger } = environment
+  const { controller, observer, membership } = cluster
   const { kafka: file } = settings
   const { replicas, producerIds, connections } = storage
   const statusOf = joinedWriteStatus({
@@ -151,7 +153,9 @@ async function makeLinks({ settings, environment, startup }: Start, { controller
   const forwarding = new NodeForwarding({ nodeId, signatures: ofRequests, image: () => controller.image, clock })
   const ofNodes = { forwarding, proposalSignatures }
   const world = { observe: sources.observe, clock, random, logger }
-  const ofLinks = { ...storage, ...ofNodes, ...world, settings, controller, statusOf }
+  const heartbeatIntervalMs = numberOf(settings, 'broker.heartbeat.interval.ms')
+  const staleReason = () => staleMetadata({ nodeId, observer, membership, heartbeatIntervalMs })
+  const ofLinks = { ...storage, ...ofNodes, ...world, settings, controller, statusOf, staleReason }
   const { engine, ...links } = await joinedLinks(ofLinks, startup)
   return { engine, ...links, forwarding, sources, coordinators, statusOf, writeGate, hasAuthorizer }
 }

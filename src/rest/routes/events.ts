@@ -100,6 +100,7 @@ function eventData(event: EngineEvent): LinkEngineEvent {
         ...{ type: event.type, time_ms, link_name, mirror_topic_name: event.mirrorTopicName },
         ...{ mirror_status: event.status, previous_status: event.previousStatus },
         ...{ event: event.event, reason: event.reason },
+        ...(event.health && { health: event.health }),
       }
     case 'task': {
       const { name: task_name, state, errors } = event.task

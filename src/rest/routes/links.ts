@@ -157,6 +157,15 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
     troubled_mirror_count: link.troubledMirrors,
     stranded_mirror_count: link.strandedMirrors,
     category_counts: link.categoryCounts.map(({ category, count }) => ({ state_category: category, count })),
+    health: link.health.level,
+    health_reasons: link.health.reasons.map(({ code, level: health, message, mirrorCount, mirrors }) => ({
+      code,
+      health,
+      message,
+      mirror_count: mirrorCount,
+      mirrors: mirrors.map(mirror => ({ mirror_topic_name: mirror.topic, message: mirror.message })),
+    })),
+    mirror_health_counts: link.health.mirrorCounts.map(({ level, count }) => ({ health: level, count })),
     link_mode: link.mode,
     bootstrap_servers: [...link.bootstrapServers],
     mirror_problems: link.mirrorProblems.map(({ topic, status, reason }) => ({

@@ -1,5 +1,5 @@
 /** Mirrors and outcomes of verbs in the words of REST; called by the mirror routes. */
-import type { AlterMirrorRow, MirrorLagView, MirrorView } from '../../link/api/engine-api.ts'
+import type { AlterMirrorRow, MirrorHealth, MirrorLagView, MirrorView } from '../../link/api/engine-api.ts'
 import type { AlterMirrorsAnswer, MirrorData } from '../schemas/mirrors.ts'
 
 /** KafkaMirrorData. */
@@ -25,8 +25,11 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
         }
       : {}),
     allowed_actions: [...mirror.allowedActions],
+    max_lag: mirror.lagMax,
+    total_lag: mirror.lagTotal,
     lag_ms: mirror.lagMs,
     reason: mirror.reason,
+    ...healthData(mirror.health),
     held: mirror.held,
     stop_points: mirror.stopPoints.map(point => ({
       partition: point.partition,
@@ -50,6 +53,18 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
       read_only_ms: mirror.reversal.readOnlyMs,
       aborted_transactions: mirror.reversal.abortedTransactions,
     },
+  }
+}
+
+function healthData({ level, reasons }: MirrorHealth): Pick<MirrorData, 'health' | 'health_reasons'> {
+  return {
+    health: level,
+    health_reasons: reasons.map(({ code, level: health, message, partitions }) => ({
+      code,
+      health,
+      message,
+      partitions: [...partitions],
+    })),
   }
 }
 
@@ -83,6 +98,7 @@ export function alterData(
     error_code: row.errorCode,
     error_message: row.errorMessage,
     mirror_lags: row.lags.map(lagData),
+    ...(row.health && healthData(row.health)),
     messages_truncated: row.messagesTruncated ?? null,
     partition_level_truncation_data: (withPartitions ? (row.truncation ?? []) : []).map(part => ({
       partition_id: part.partition,

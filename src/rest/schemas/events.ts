@@ -16,9 +16,11 @@ const StateEvent = Type.Object({
   mirror_status: nullable(Type.String()),
   /** null = it was none before. */
   previous_status: nullable(Type.String()),
-  /** What caused it: create, pause, failover, ... or the kind of an incident. */
+  /** What caused it: create, pause, failover, ... the kind of an incident, or `health`. */
   event: nullable(Type.String()),
   reason: nullable(Type.String()),
+  /** Only if `event` is `health`: the worst cause of an active mirror has changed, or is gone. */
+  health: Type.Optional(Type.String()),
 })
 
 /** A sync task got errors, got rid of them, or changed its state. */

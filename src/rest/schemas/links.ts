@@ -2,6 +2,7 @@
 import { type Static, Type } from 'typebox'
 import { ConfigChanges } from './configs.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
+import { linkHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
 
 export const CreateLinkBody = Type.Object(
@@ -38,7 +39,7 @@ export const LinkData = item('KafkaLinkData', {
   link_error_message: nullable(Type.String()),
   link_error_time_ms: nullable(Type.Integer()),
   tasks: Type.Optional(nullable(Type.Array(LinkTask))),
-  /** The worst of its mirrors that are not stopped; null = not known. */
+  /** The worst of its mirrors that are not stopped; null = not known of one that should be fetched. */
   max_lag: nullable(Type.Integer()),
   max_lag_ms: nullable(Type.Integer()),
   /** Bytes appended to its mirrors that are not stopped since the node started; falls when one of them ends. */
@@ -57,6 +58,7 @@ export const LinkData = item('KafkaLinkData', {
   mirror_problems: Type.Optional(
     Type.Array(Type.Object({ mirror_topic_name: Type.String(), mirror_status: Type.String(), reason: Type.String() })),
   ),
+  ...linkHealthFields,
   ...lagFields,
 })
 export type LinkData = Static<typeof LinkData>

@@ -3,6 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-actions.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
+import { mirrorHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
 
 export const CreateMirrorBody = Type.Object(
@@ -67,8 +68,12 @@ export const MirrorData = item('KafkaMirrorData', {
   state_time_ms: Type.Integer(),
   mirror_state_transition_errors: Type.Optional(nullable(Type.Array(TransitionError))),
   allowed_actions: Type.Array(Type.String()),
+  /** Null if the lag of a partition is unknown, or the mirror lacks source partitions. Earlier releases omit them. */
+  max_lag: Type.Optional(nullable(Type.Integer())),
+  total_lag: Type.Optional(nullable(Type.Integer())),
   lag_ms: nullable(Type.Integer()),
   reason: nullable(Type.String()),
+  ...mirrorHealthFields,
   held: Type.Boolean(),
   ...lagFields,
   stop_points: Type.Array(
@@ -134,6 +139,8 @@ const AlterMirrorsData = Type.Object({
   error_code: nullable(Type.Integer()),
   error_message: nullable(Type.String()),
   mirror_lags: Type.Array(MirrorLag),
+  // Only in a dry run.
+  ...mirrorHealthFields,
   messages_truncated: nullable(Type.Integer()),
   partition_level_truncation_data: Type.Array(
     Type.Object({

@@ -7,6 +7,7 @@ import type { PartitionReport } from '../../api/node-api.ts'
 import type { MirrorLogState } from '../../ports/index.ts'
 import { LagClock } from './lag-clock.ts'
 import { minIsrProblem, readableEnd } from './min-isr.ts'
+import { ReplicationClock } from './replication-clock.ts'
 
 /** What happened to a partition that an operator should be able to count. */
 export const incidentKinds = [
@@ -26,6 +27,12 @@ export const incidentKinds = [
 ] as const
 
 export type IncidentKind = (typeof incidentKinds)[number]
+
+/** The part of a report that the periodic views read. */
+export type PartitionProgress = Pick<
+  PartitionReport,
+  'lag' | 'lagMs' | 'behindMs' | 'stableLag' | 'unreplicatedMs' | 'mirroredBytes' | 'reason' | 'reasonKind' | 'silentMs'
+>
 
 export class PartitionFigures {
   readonly partition: number
@@ -53,9 +60,19 @@ export class PartitionFigures {
   lostOffsets = 0
   #log: { state(): MirrorLogState } | undefined
   #lastStableOffset: number | undefined
+  readonly #brokersEnd: (() => number | undefined) | undefined
+  readonly #replication = new ReplicationClock()
+  /** Monotonic time at which this node began to fetch, or to try. */
+  #startedAtMs: number | undefined
+  /** The last response left nothing to fetch. */
+  #isCaughtUp = false
+  /** When a response last found the partition caught up. An idle partition gets none, but does not fall behind. */
+  #caughtUpAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(partition: number) {
+  /** `brokersEnd` is the offset up to which the Kafka brokers have the log. A standalone node has none. */
+  constructor(partition: number, brokersEnd?: () => number | undefined) {
     this.partition = partition
+    this.#brokersEnd = brokersEnd
   }
 
   /** What keeps the partition from going on, while it does. */
@@ -100,11 +117,23 @@ export class PartitionFigures {
     this.lag.seen(answer.highWatermark, answer.receivedMs)
     const log = this.logState()
     this.lag.reached(log?.underMinIsr ? log.highWatermark : answer.logEndOffset)
+    if (this.#isCaughtUp && this.#isAnswering) this.#caughtUpAtMs = answer.receivedMs
+    this.#isCaughtUp = log !== undefined && readableEnd(log) >= answer.highWatermark
+    this.#startedAtMs ??= answer.receivedMs
+    if (this.#brokersEnd) {
+      this.#replication.replicated(this.#brokersEnd() ?? -1)
+      this.#replication.appended(answer.logEndOffset, answer.receivedMs)
+    }
     this.lastSourceFetchOffset = answer.logEndOffset
     this.lastFetchTimeMs = answer.wallClockMs
     this.#asked = true
     this.silentSinceMs = undefined
     this.trouble = undefined
+  }
+
+  /** The partition is to be fetched from now on. */
+  started(atMs: number): void {
+    this.#startedAtMs ??= atMs
   }
 
   /** Nobody asks the source any more (pause, failure, stop). */
@@ -124,36 +153,66 @@ export class PartitionFigures {
     if (log) this.lag.silentFrom(atMs, readableEnd(log))
   }
 
-  /** Both from the same moment. */
+  /** An answer about other partitions, or that there is no such topic any more, says nothing of what this one has. */
+  get #isAnswering(): boolean {
+    return this.#asked && this.silentSinceMs === undefined && this.#trouble === undefined
+  }
+
+  /** Of this node's own log, both from the same moment. The time is never understated, since gap audits rely on it. */
   lagsAt(atMs: number): Pick<PartitionReport, 'lag' | 'lagMs'> {
     const log = this.logState()
     if (!log) return { lag: null, lagMs: null }
     const end = readableEnd(log)
-    // An answer about other partitions, or that there is no such topic any more, says nothing of what this one has.
-    const answering = this.#asked && this.silentSinceMs === undefined && this.#trouble === undefined
-    return { lag: this.lag.lag(end), lagMs: this.lag.lagMs(end, { atMs, answering }) }
+    return { lag: this.lag.lag(end), lagMs: this.lag.lagMs(end, { atMs, answering: this.#isAnswering }) }
+  }
+
+  /** What operators see: the lag of what the cluster holds, which in joined mode is what its Kafka brokers hold. */
+  progressAt(atMs: number): PartitionProgress {
+    const log = this.logState()
+    const brokersEnd = this.#brokersEnd ? this.#brokersEnd() : log?.logEndOffset
+    const end = log && brokersEnd !== undefined ? Math.min(readableEnd(log), brokersEnd) : undefined
+    if (brokersEnd !== undefined) this.#replication.replicated(brokersEnd)
+    const unreplicatedMs = log && brokersEnd === log.logEndOffset ? 0 : this.#replication.waitedMs(atMs)
+    const ownMs = log ? this.lag.lagMs(readableEnd(log), { atMs, answering: this.#isAnswering }) : null
+    const lagMs =
+      ownMs === null || end === undefined
+        ? null
+        : Math.max(unreplicatedMs, Math.min(ownMs, Math.round(atMs - this.#caughtUpAtMs)))
+    const stable = this.#lastStableOffset
+    // Without a broker's position, the node may have been fetching for long before the brokers fell behind.
+    const boundMs = ownMs === null ? Math.round(atMs - (this.#startedAtMs ?? atMs)) : Math.max(ownMs, unreplicatedMs)
+    return {
+      lag: end === undefined ? null : this.lag.lag(end),
+      lagMs,
+      behindMs: lagMs === null && this.#startedAtMs !== undefined ? boundMs : undefined,
+      stableLag: end === undefined || stable === undefined ? null : Math.max(0, stable - end),
+      unreplicatedMs,
+      mirroredBytes: this.mirroredBytes,
+      reason: this.reason ?? null,
+      reasonKind: this.#reasonKind(log),
+      silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
+    }
+  }
+
+  #reasonKind(log: MirrorLogState | undefined): PartitionReport['reasonKind'] {
+    if (this.isAuditing) return 'audit'
+    return this.trouble === undefined && log?.underMinIsr ? 'min-isr' : undefined
   }
 
   /** As other nodes are told. */
   report(topicId: Uuid, atMs: number): PartitionReport {
     const log = this.logState()
-    const end = log && readableEnd(log)
-    const stable = this.#lastStableOffset
     return {
       topicId,
       partition: this.partition,
-      ...this.lagsAt(atMs),
+      ...this.progressAt(atMs),
       lastSourceFetchOffset: this.lastSourceFetchOffset,
       logStartOffset: log?.logStartOffset ?? null,
       logEndOffset: log?.logEndOffset ?? null,
       sourceHighWatermark: this.lag.highWatermark ?? null,
-      sourceLastStableOffset: stable ?? null,
-      stableLag: end === undefined || stable === undefined ? null : Math.max(0, stable - end),
-      mirroredBytes: this.mirroredBytes,
+      sourceLastStableOffset: this.#lastStableOffset ?? null,
       mirroredBatches: this.mirroredBatches,
       lastFetchTimeMs: this.lastFetchTimeMs ?? null,
-      reason: this.reason ?? null,
-      silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
     }
   }
 }

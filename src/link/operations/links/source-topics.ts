@@ -19,7 +19,10 @@ import { healthyLink } from '../../state/link-health.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { mirrorView } from '../../views/mirror-view.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime'>
+type Context = Pick<
+  OperationContext,
+  'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime' | 'coordinates'
+>
 
 /** Somebody waits: what the source has not answered by then is not known. */
 const patienceMs = 10_000

@@ -14,6 +14,8 @@ export interface PartitionSyncParts {
   readonly changes: MirrorChanges
   readonly signal: AbortSignal
   readonly nowMs: () => number
+  /** Called with the partition count of each source topic, before its mirror grows. */
+  readonly seen: (record: MirrorRecord, count: number) => void
 }
 
 /** One round over these mirrors. One bad topic does not stop the rest. */
@@ -28,12 +30,9 @@ export async function syncPartitions(
   await Promise.all(
     mirrors.map(async record => {
       const topic = topics.get(record.sourceTopic)
-      if (
-        !topic ||
-        !isSameTopicId(topic.topicId, record.sourceTopicId) ||
-        topic.partitions.length <= record.startOffsets.length
-      )
-        return
+      if (!topic || !isSameTopicId(topic.topicId, record.sourceTopicId)) return
+      parts.seen(record, topic.partitions.length)
+      if (topic.partitions.length <= record.startOffsets.length) return
       try {
         await grow(parts, record, topic.partitions.length)
       } catch (error) {

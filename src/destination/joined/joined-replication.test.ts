@@ -1,0 +1,30 @@
+/** Only Kafka brokers count for what the cluster holds. */
+import { equal, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { ZERO_UUID } from '../../core/uuid.ts'
+import { javaBroker, joinedImage, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
+import { topicByName } from '../../metadata/metadata-image.ts'
+import { joinedReplication } from './joined-replication.ts'
+
+function brokersEnd(isr: number[], ends: Record<number, number>, highWatermark: number): number | undefined {
+  const brokers = [javaBroker(1), javaBroker(2), lockstepBroker(1001), lockstepBroker(1002)]
+  const image = joinedImage({ brokers, topics: { orders: [[1001, 1002, 1, 2]] } })
+  const placed = topicByName(image, 'orders')?.partitions[0]
+  ok(placed)
+  const followerEnds = new Map(Object.entries(ends).map(([id, end]) => [Number(id), end]))
+  const replicas = { lookup: () => ({ assignment: { ...placed, isr }, followerEnds, highWatermark }) }
+  return joinedReplication({ image: () => image, replicas, staleReason: () => undefined }).brokersEnd(ZERO_UUID, 0)
+}
+
+test('one in-sync broker is enough, and a standby node does not count', () => {
+  equal(brokersEnd([1001, 1002, 1, 2], { 1002: 900, 1: 100, 2: 500 }, 100), 500)
+})
+
+test('before an in-sync broker fetches from a new leader, it has the log up to the high watermark', () => {
+  equal(brokersEnd([1001, 1], { 1002: -1, 1: -1, 2: -1 }, 100), 100)
+})
+
+test('a high watermark that the nodes advanced alone says nothing about the brokers', () => {
+  equal(brokersEnd([1001, 1002], { 1002: 1100, 1: 100, 2: 90 }, 1100), 100)
+  equal(brokersEnd([1001, 1002], { 1002: 1100, 1: -1, 2: -1 }, 1100), undefined)
+})

@@ -1,0 +1,58 @@
+/** The link engine's Replication port: replicas from the metadata, and follower positions from the led partitions. */
+import type { Uuid } from '../../core/uuid.ts'
+import type { PartitionReplicas, Replication } from '../../link/ports/index.ts'
+import { isActiveBroker, isJavaBroker, isLockstepNode } from '../../metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import type { Partition } from '../../replica/partition.ts'
+import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
+
+type LedPartition = Pick<Partition, 'assignment' | 'followerEnds' | 'highWatermark'>
+
+export interface JoinedReplicationOptions {
+  readonly image: () => MetadataImage
+  readonly replicas: { lookup(topicId: Uuid, partition: number): LedPartition }
+  readonly staleReason: Replication['staleReason']
+}
+
+export function joinedReplication({ image, replicas, staleReason }: JoinedReplicationOptions): Replication {
+  return {
+    staleReason,
+    replicasOf: (topicId, partition) => replicasOf(image(), topicId, partition),
+    brokersEnd(topicId, partition) {
+      try {
+        return brokersEnd(image(), replicas.lookup(topicId, partition))
+      } catch (error) {
+        if (error instanceof PartitionUnavailable) return undefined
+        throw error
+      }
+    },
+  }
+}
+
+function replicasOf(image: MetadataImage, topicId: Uuid, partition: number): PartitionReplicas | undefined {
+  const placed = image.topics.get(topicId)?.partitions[partition]
+  if (!placed) return undefined
+  const { leader, replicas, isr, addingReplicas } = placed
+  const brokers = replicas
+    .filter(id => isJavaBroker(image, id) && (isr.includes(id) || !addingReplicas.includes(id)))
+    .map(id => {
+      const broker = image.brokers.get(id)
+      return { id, isInSync: isr.includes(id), isActive: broker !== undefined && isActiveBroker(broker) }
+    })
+  return {
+    leader: leader < 0 ? undefined : { id: leader, kind: isLockstepNode(image, leader) ? 'node' : 'kafka' },
+    brokers,
+    nodes: replicas.filter(id => isLockstepNode(image, id)),
+  }
+}
+
+/** The high watermark counts only while a Kafka broker is in the ISR: the nodes alone may have advanced it. */
+function brokersEnd(
+  image: MetadataImage,
+  { assignment, followerEnds, highWatermark }: LedPartition,
+): number | undefined {
+  const inSync = assignment.isr.filter(id => isJavaBroker(image, id))
+  const brokers = inSync.length > 0 ? inSync : assignment.replicas.filter(id => isJavaBroker(image, id))
+  const end = Math.max(inSync.length > 0 ? highWatermark : -1, ...brokers.map(id => followerEnds.get(id) ?? -1))
+  return end < 0 ? undefined : end
+}

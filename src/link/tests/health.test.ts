@@ -1,0 +1,242 @@
+/** Every case here once showed ACTIVE, a lag of 0 and no warning. The engine runs as node 101 beside Kafka brokers. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { NumberedEvent } from '../api/event-api.ts'
+import { batchAt, EngineWorld, linkRequest, mirrorRequest } from '../fakes/engine-world.ts'
+import type { PartitionReplicas, Replication } from '../ports/index.ts'
+
+/** The Kafka cluster as its metadata and its followers' fetches show it. */
+interface Brokers {
+  leader: PartitionReplicas['leader']
+  all: number[]
+  inSync: number[]
+  down: number[]
+  /** The brokers have stopped fetching at this offset. Null: they have never fetched. */
+  stuckAt?: number | null | undefined
+  stale?: string
+}
+
+async function mirroring(configs: Record<string, string> = {}) {
+  const world = new EngineWorld()
+  const brokers: Brokers = { leader: { id: 101, kind: 'node' }, all: [1, 2, 3], inSync: [1, 2, 3], down: [] }
+  const faults: { growth?: string | undefined } = {}
+  const replication: Replication = {
+    staleReason: () => brokers.stale,
+    replicasOf: () => ({
+      leader: brokers.leader,
+      nodes: [101, 102],
+      brokers: brokers.all.map(id => ({
+        id,
+        isInSync: brokers.inSync.includes(id),
+        isActive: !brokers.down.includes(id),
+      })),
+    }),
+    brokersEnd: (topicId, partition) =>
+      brokers.stuckAt === null
+        ? undefined
+        : (brokers.stuckAt ?? world.cluster.topics.get(topicId)?.logs[partition]?.logEndOffset),
+  }
+  const open = world.cluster.destination.bind(world.cluster)
+  world.cluster.destination = process => {
+    const destination = open(process)
+    return {
+      ...destination,
+      replication,
+      leads: () => brokers.leader?.id === 101,
+      createPartitions: (...of) =>
+        faults.growth ? Promise.reject(new Error(faults.growth)) : destination.createPartitions(...of),
+    }
+  }
+  await world.start()
+  const source = world.source.addTopic('orders', 1).partitions[0]
+  ok(source)
+  await world.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink: true })
+  await world.engine.createMirror('west', mirrorRequest('orders'))
+  const produce = async (count: number): Promise<void> => {
+    source.append(batchAt(source.highWatermark, count))
+    await world.mirrorAll(1)
+  }
+  await produce(100)
+  const mirror = (topic = 'orders') => world.engine.describeMirror('west', topic)
+  const link = () => world.engine.describeLink('west')
+  const health = (topic?: string) => [
+    mirror(topic).health.level,
+    ...mirror(topic).health.reasons.map(({ code }) => code),
+  ]
+  const message = () => mirror().health.reasons[0]?.message ?? ''
+  const advance = async (ms: number): Promise<void> => {
+    await world.clock.advance(ms)
+    await world.settle()
+  }
+  return { world, brokers, faults, source, produce, mirror, link, health, message, advance }
+}
+
+test('a mirror whose brokers are all in sync is healthy, with one, two or three of them', async () => {
+  const { world, brokers, health, mirror, link } = await mirroring()
+  for (const ids of [[1], [1, 2], [1, 2, 3]]) {
+    Object.assign(brokers, { all: ids, inSync: ids })
+    deepEqual([health(), mirror().reason, link().health.level], [['HEALTHY'], null, 'HEALTHY'])
+    deepEqual([mirror().lagMax, mirror().lagMs, link().lagMax, link().lagMsMax], [0, 0, 0, 0])
+  }
+  await world.engine.stop()
+})
+
+test('under load the brokers are always one fetch behind, and the mirror stays healthy', async () => {
+  const { world, brokers, source, produce, health, mirror, advance } = await mirroring()
+  await advance(3_600_000)
+  for (let round = 0; round < 200; round++) {
+    brokers.stuckAt = source.highWatermark
+    await produce(5)
+    await advance(300)
+    deepEqual([health(), mirror().lagMax, mirror().lagMs], [['HEALTHY'], 5, 300])
+  }
+  await world.engine.stop()
+})
+
+test('a burst that takes several fetches after an idle hour is not an hour of lag', async () => {
+  const { world, source, health, mirror, advance } = await mirroring()
+  await advance(3_600_000)
+  source.append(batchAt(100, 10))
+  source.highWatermark = 500
+  await world.source.deliver()
+  await advance(200)
+  deepEqual([health(), mirror().lagMax, mirror().lagMs], [['HEALTHY'], 390, 200])
+  await world.engine.stop()
+})
+
+test('records that no Kafka broker has fetched are lag, and the brokers and the node are named', async () => {
+  const { world, brokers, produce, health, message, mirror, link, advance } = await mirroring()
+  const events: NumberedEvent['event'][] = []
+  world.engine.events.subscribe(({ event }) => event.type === 'state' && events.push(event))
+  brokers.stuckAt = 100
+  await produce(1000)
+  await advance(12_000)
+  deepEqual([health(), link().lagMax, link().lagMsMax], [['DEGRADED', 'BROKERS_BEHIND'], 1000, 12_000])
+  brokers.inSync = []
+  await advance(2000)
+  deepEqual(
+    [health(), link().health.level, link().troubledMirrors],
+    [['UNHEALTHY', 'NO_BROKER_IN_SYNC'], 'UNHEALTHY', 1],
+  )
+  match(message(), /brokers 1, 2 and 3 can reach .* node 101$/)
+  deepEqual([mirror().reason, mirror().lags[0]?.lag], [message(), 1000])
+  const [dry] = await world.engine.alterMirrors('west', 'pause', {
+    selection: { names: ['orders'] },
+    validateOnly: true,
+  })
+  deepEqual(dry?.health, mirror().health)
+  Object.assign(brokers, { inSync: [1, 2, 3], stuckAt: undefined })
+  await advance(2000)
+  deepEqual([health(), link().lagMax, link().lagMsMax], [['HEALTHY'], 0, 0])
+  deepEqual(
+    events.map(event => event.type === 'state' && event.health),
+    ['DEGRADED', 'UNHEALTHY', 'HEALTHY'],
+  )
+  await world.engine.stop()
+})
+
+test('if no Kafka broker has fetched from this leader, the lag is unknown and its time grows', async () => {
+  const { world, brokers, produce, mirror, link, advance } = await mirroring()
+  Object.assign(brokers, { inSync: [], stuckAt: null })
+  await produce(10)
+  await advance(60_000)
+  deepEqual([mirror().lagMax, link().lagMax, link().lagMsMax, mirror().lags[0]?.behindMs], [null, null, null, 60_000])
+  await world.engine.stop()
+})
+
+test('a broker that is down degrades the mirror, which still follows its source', async () => {
+  const { world, brokers, health, message, mirror } = await mirroring()
+  Object.assign(brokers, { inSync: [1, 3], down: [2] })
+  deepEqual([health(), mirror().reason], [['DEGRADED', 'BROKER_OUT_OF_SYNC'], null])
+  equal(message(), 'the ISR has 2 of the 3 Kafka replicas. Restart broker 2, which is down')
+  await world.engine.stop()
+})
+
+test('a node that is cut off from the controller knows neither lag nor health', async () => {
+  const { world, brokers, health, mirror, link } = await mirroring()
+  brokers.stale = 'node 101 is cut off'
+  deepEqual([health(), mirror().reason, link().health.level], [['UNKNOWN', 'STALE_METADATA'], brokers.stale, 'UNKNOWN'])
+  deepEqual([mirror().lags[0]?.lag, mirror().lagMs, link().lagMax, link().lagMsMax], [null, null, null, null])
+  await world.engine.stop()
+})
+
+test('a partition without a leader, or led by a Kafka broker, is unhealthy and has no lag', async () => {
+  const { world, brokers, health, message, mirror } = await mirroring()
+  brokers.leader = { id: 2, kind: 'kafka' }
+  deepEqual([health(), mirror().lagMax], [['UNHEALTHY', 'LED_BY_KAFKA'], null])
+  match(message(), /^Kafka broker 2 leads .* Check node 101 or 102 /)
+  brokers.leader = undefined
+  deepEqual([health(), mirror().lagMax], [['UNHEALTHY', 'WITHOUT_LEADER'], null])
+  await world.engine.stop()
+})
+
+test('source partitions that the mirror lacks make its lag unknown, and affect no other mirror', async () => {
+  const { world, faults, health, message, mirror, link, advance } = await mirroring()
+  world.source.addTopic('payments', 1)
+  await world.engine.createMirror('west', mirrorRequest('payments'))
+  await world.mirrorAll()
+  faults.growth = 'node 102 is fenced'
+  world.source.growTopic('orders', 3)
+  await advance(30_000)
+  deepEqual([health(), health('payments')], [['UNHEALTHY', 'PARTITIONS_MISSING', 'TASK_FAILING'], ['HEALTHY']])
+  match(message(), /has 3 partitions, but the mirror has 1\. .*node 102 is fenced/)
+  deepEqual([mirror().lagMax, mirror().lagMs, link().lagMax], [null, null, null])
+  faults.growth = undefined
+  await advance(5000)
+  await world.mirrorAll()
+  deepEqual([health(), link().lagMax], [['HEALTHY'], 0])
+  await world.engine.stop()
+})
+
+test('a task that fails for the whole link degrades its mirrors', async () => {
+  const { world, health, message, link, advance } = await mirroring({ 'consumer.offset.sync.enable': 'true' })
+  await advance(30_000)
+  deepEqual([health(), link().health.level], [['DEGRADED', 'TASK_FAILING'], 'DEGRADED'])
+  match(message(), /^task ConsumerOffsetSync is failing: .*selects no group/)
+  await world.engine.stop()
+})
+
+test('a mirror that is behind at a restart has a growing lower bound, and its link no time lag of 0', async () => {
+  const { world, source, health, mirror, link, advance } = await mirroring()
+  world.source.addTopic('payments', 1)
+  await world.engine.createMirror('west', mirrorRequest('payments'))
+  source.highWatermark = 5000
+  await world.start()
+  deepEqual([health(), link().lagMax], [['UNKNOWN', 'LAG_UNKNOWN'], null])
+  await world.mirrorAll()
+  await advance(20_000)
+  deepEqual([health(), health('payments')], [['DEGRADED', 'NOT_CAUGHT_UP'], ['HEALTHY']])
+  deepEqual([mirror().lagMs, mirror().lags[0]?.behindMs, link().lagMax, link().lagMsMax], [null, 20_000, 4900, null])
+  await world.engine.stop()
+})
+
+test('a mirror that falls half a minute behind is lagging', async () => {
+  const { world, source, health, advance } = await mirroring()
+  source.highWatermark = 5000
+  await world.source.deliver()
+  await advance(29_000)
+  deepEqual(health(), ['HEALTHY'])
+  await advance(1000)
+  deepEqual(health(), ['DEGRADED', 'LAGGING'])
+  await world.engine.stop()
+})
+
+test('an unreachable source broker is named at the first failed fetch', async () => {
+  const { world, health, message, mirror } = await mirroring()
+  await world.source.trouble({ kind: 'unreachable', failure: 'tcp', message: 'cannot connect to source-2:9092' })
+  deepEqual([health(), message()], [['UNHEALTHY', 'SOURCE_UNAVAILABLE'], 'cannot connect to source-2:9092'])
+  deepEqual(mirror().health.reasons[0]?.partitions, [0])
+  await world.engine.stop()
+})
+
+test('a paused or stopped mirror is inactive, unless the cluster cannot serve it', async () => {
+  const { world, brokers, health, link } = await mirroring()
+  const request = { selection: { names: ['orders'] }, validateOnly: false }
+  await world.engine.alterMirrors('west', 'pause', request)
+  deepEqual([health(), link().health.level], [['INACTIVE'], 'HEALTHY'])
+  brokers.inSync = []
+  deepEqual(health(), ['UNHEALTHY', 'NO_BROKER_IN_SYNC'])
+  await world.engine.alterMirrors('west', 'failover', request)
+  deepEqual(health(), ['INACTIVE'])
+  await world.engine.stop()
+})

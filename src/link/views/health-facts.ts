@@ -1,0 +1,89 @@
+/** Gathers what `mirrorHealth` decides from: the record, the metadata, the leaders' reports and the link's tasks. */
+import type { MirrorHealth } from '../api/health-api.ts'
+import type { TaskError } from '../api/statuses.ts'
+import type { LinkRuntime } from '../runtime/link-runtime.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { followsSource } from '../state/records/mirror-topic-state.ts'
+import { loopMessage } from '../tasks/topics/chain-check.ts'
+import type { LagParts, Live } from './lag-view.ts'
+import { type MirrorFacts, mirrorHealth } from './mirror-health.ts'
+import { tombstoneRisk } from './tombstone-risk.ts'
+
+export type HealthParts = LagParts & Pick<OperationContext, 'desired' | 'chains' | 'coordinates'>
+
+/** If one of these fails, a failover finds a mirror with outdated partitions, configs, group offsets or ACLs. */
+const mirrorTasks = ['PartitionSync', 'TopicConfigsSync', 'ConsumerOffsetSync', 'ShareGroupOffsetSync', 'AclSync']
+
+export function healthOf(context: HealthParts, record: MirrorRecord, live: Live): MirrorHealth {
+  const { runtime, topic, partitions } = live
+  const chain = context.chains.of(record)
+  const link = runtime?.health
+  const isPending = record.stopping !== undefined || record.state.startsWith('PENDING_')
+  const waiting = pendingReason(record, live)
+  return mirrorHealth({
+    activity: activityOf(record, runtime),
+    partitions,
+    staleReason: context.destination.replication?.staleReason(),
+    isCoordinator: context.coordinates(),
+    failure: record.state === 'FAILED' ? (record.reason ?? record.failures[0]?.reason ?? 'unknown error') : undefined,
+    transition: isPending ? `the mirror is ${record.state}${waiting === null ? '' : `: ${waiting}`}` : undefined,
+    linkOutage:
+      link && link.state !== 'ACTIVE'
+        ? { isFailed: link.state === 'FAILED', message: link.message ?? 'the source does not respond' }
+        : undefined,
+    sourcePartitions: topic?.sourcePartitions,
+    // While the link has an error, those of its tasks only repeat it.
+    taskErrors: runtime && link?.failure === undefined ? taskErrorsOf(context, record, runtime) : [],
+    loop: record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : undefined,
+    tombstoneRisk: tombstoneRisk(context, record, live),
+    strandedRecords: runtime?.stranded.of(record)?.records,
+  })
+}
+
+function activityOf(record: MirrorRecord, runtime: LinkRuntime | undefined): MirrorFacts['activity'] {
+  if (record.state === 'STOPPED') return 'stopped'
+  if (record.stopping !== undefined) return 'changing'
+  if (record.state === 'PAUSED' || record.state === 'FAILED') return 'halted'
+  if (!followsSource(record.state)) return 'changing'
+  return record.held || runtime?.configs.must('cluster.link.paused') ? 'halted' : 'following'
+}
+
+/** The first thing that a promote waits for, or else the recorded reason. */
+export function pendingReason({ state, stopping, reason }: MirrorRecord, { topic }: Live): string | null {
+  if (state !== 'PENDING_STOPPED' || stopping !== undefined) return reason ?? null
+  const { waiting = [], errors = [] } = topic?.promotion ?? {}
+  const partition = waiting.findIndex(text => text !== undefined)
+  if (partition >= 0) return `waiting for partition ${partition}: ${waiting[partition]}`
+  return errors[0] === undefined ? (reason ?? null) : `waiting: ${errors[0].message}`
+}
+
+function taskErrorsOf(context: HealthParts, record: MirrorRecord, runtime: LinkRuntime): MirrorFacts['taskErrors'] {
+  return mirrorTasks.flatMap(name => {
+    const task = runtime.task(name)
+    if (!task?.errors.length || !task.isConfigured) return []
+    const byTopic = messagesByTopic(task.errors, () => context.desired.mirrorsOf(record.linkId))
+    const message = byTopic.get(record.mirrorTopic) ?? byTopic.get(record.sourceTopic) ?? byTopic.get(undefined)
+    return message === undefined ? [] : [{ task: name, message }]
+  })
+}
+
+/** Computed once per run of a task, because every mirror of the link reads it. */
+const attributed = new WeakMap<readonly TaskError[], ReadonlyMap<string | undefined, string>>()
+
+/** The first error about each mirrored topic. The key `undefined` holds the first one that may affect any mirror. */
+function messagesByTopic(
+  errors: readonly TaskError[],
+  mirrors: () => readonly MirrorRecord[],
+): ReadonlyMap<string | undefined, string> {
+  const known = attributed.get(errors)
+  if (known) return known
+  const topics = new Set(mirrors().flatMap(({ mirrorTopic, sourceTopic }) => [mirrorTopic, sourceTopic]))
+  const byTopic = new Map<string | undefined, string>()
+  for (const { message } of errors.toReversed()) {
+    const subject = /^(?:topic )?(\S+): /.exec(message)?.[1] ?? ''
+    byTopic.set(topics.has(subject) ? subject : undefined, message)
+  }
+  attributed.set(errors, byTopic)
+  return byTopic
+}

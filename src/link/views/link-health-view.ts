@@ -1,0 +1,58 @@
+/** The health of a link: the worst of its mirrors, and of what affects no mirror in particular. Pure. */
+import type { LinkView } from '../api/engine-api.ts'
+import {
+  type HealthCode,
+  healthCodes,
+  healthLevels,
+  type LinkHealthReason,
+  type LinkHealthView,
+  type MirrorHealth,
+} from '../api/health-api.ts'
+import { bySeverity, taskFailure } from './mirror-health.ts'
+
+const MIRRORS_MAX = 5
+
+export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'tasks'> {
+  readonly staleReason: string | undefined
+  readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
+}
+
+export function linkHealthView(link: LinkFacts): LinkHealthView {
+  const found = new Map<HealthCode, LinkHealthReason>()
+  const own = ownFinding(link)
+  const empty = (code: HealthCode, message: string) => ({
+    code,
+    level: healthCodes[code],
+    message,
+    mirrorCount: 0,
+    mirrors: [],
+  })
+  if (own) found.set(own[0], empty(...own))
+  for (const { mirrorTopicName: topic, health } of link.mirrors)
+    for (const { code, message } of health.reasons) {
+      const reason = found.get(code) ?? empty(code, message)
+      const mirrors = reason.mirrors.length < MIRRORS_MAX ? [...reason.mirrors, { topic, message }] : reason.mirrors
+      found.set(code, { ...reason, mirrors, mirrorCount: reason.mirrorCount + 1 })
+    }
+  const reasons = [...found.values()].sort(bySeverity)
+  const byLevel = Map.groupBy(link.mirrors, ({ health }) => health.level)
+  return {
+    level: reasons[0]?.level ?? (link.state === 'PAUSED' ? 'INACTIVE' : 'HEALTHY'),
+    reasons,
+    mirrorCounts: healthLevels.flatMap(level => {
+      const count = byLevel.get(level)?.length
+      return count === undefined ? [] : [{ level, count }]
+    }),
+  }
+}
+
+function ownFinding({ state, errorMessage, tasks, staleReason }: LinkFacts): [HealthCode, string] | undefined {
+  if (staleReason !== undefined) return ['STALE_METADATA', staleReason]
+  if (state === 'PAUSED') return undefined
+  if (state === 'UNKNOWN') return ['LAG_UNKNOWN', 'the link has not been started on this node yet']
+  if (state === 'FAILED') return ['LINK_FAILED', errorMessage ?? 'unknown error']
+  if (state === 'UNAVAILABLE') return ['SOURCE_UNAVAILABLE', errorMessage ?? 'the source does not respond']
+  if (errorMessage !== null) return ['LINK_ERROR', errorMessage]
+  const failing = tasks.flatMap(({ name, errors: [error] }) => (error ? [taskFailure(name, error.message)] : []))
+  return failing.length > 0 ? ['TASK_FAILING', failing.join('; ')] : undefined
+}
