@@ -35,6 +35,12 @@ const CORDON_CONFIG = 'lockstep.cordon.enable'
 export const nodesWantCordon = (image: MetadataImage): boolean =>
   configOverrides(image, { type: ConfigResourceType.BROKER, name: '' }).get(CORDON_CONFIG)?.toLowerCase() !== 'false'
 
+/** The metadata.version of Kafka 4.3, which introduced cordons. */
+const CORDON_LEVEL = 30
+
+export const supportsCordon = (image: MetadataImage): boolean =>
+  (image.features.get('metadata.version') ?? 0) >= CORDON_LEVEL
+
 export const isCordoned = ({ cordonedLogDirs, logDirs }: BrokerImage): boolean =>
   cordonedLogDirs !== null && logDirs.length > 0 && logDirs.every(directory => cordonedLogDirs.includes(directory))
 

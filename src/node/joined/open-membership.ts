@@ -82,11 +82,20 @@ export async function openMembership(node: JoiningNode, startup: Startup): Promi
   })
   const broker = () => ({ id: nodeId, epoch: membership.brokerEpoch })
   const commands = ask()
-  const cordonLift = new CordonLift({ observer, questions: commands, beatSoon: () => membership.beatSoon() })
+  const cordonLift = new CordonLift({
+    brokerId: nodeId,
+    clock,
+    observer,
+    questions: commands,
+    beatSoon: () => membership.beatSoon(),
+  })
   const controller = new JoinedController({ observer, questions: commands, cordonLift, broker })
   startup.onStop('controller client', () => controller.close())
   startup.onStop('membership', () => membership.close())
   await observer.reached()
+  const stopping = new AbortController()
+  startup.onStop('cordon restore', () => stopping.abort())
+  void cordonLift.keepDeadNodesCordoned(stopping.signal)
   return { observer, controller, membership, questions }
 }
 
