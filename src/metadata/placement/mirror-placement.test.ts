@@ -146,7 +146,7 @@ test('too few real brokers are refused as Kafka refuses it, and a cluster withou
   const refused = placeMirror(image, { count: 1, replicationFactor: 2, random })
   ok(!refused.ok)
   strictEqual(refused.error.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR)
-  match(refused.error.errorMessage ?? '', /only 1 Kafka broker\(s\) are running/)
+  match(refused.error.errorMessage ?? '', /only 1 Kafka broker\(s\) are registered/)
   const none = placeMirror(joinedImage({ brokers: [javaBroker(1)] }), { count: 1, replicationFactor: 1, random })
   match(none.ok ? '' : (none.error.errorMessage ?? ''), /No running Lockstep node/)
   const zero = placeMirror(image, { count: 1, replicationFactor: 0, random })
@@ -175,6 +175,34 @@ test('added partitions have as many replicas as the first one, whichever nodes t
   }
   const few = grown([1002, 1001, 1, 2, 3], one)
   match(few.ok ? '' : (few.error.errorMessage ?? ''), /target replication factor of 4/)
+})
+
+test('a mirror is created and grows while a node and a broker are down, which keep their places', () => {
+  const down = { fenced: true }
+  const brokers = [javaBroker(1), javaBroker(2, down), javaBroker(3), lockstepBroker(1001, down), lockstepBroker(1002)]
+  const image = joinedImage({ brokers, topics: { t: [[1001, 1002, 1, 2, 3]] } })
+  const topic = topicByName(image, 't')
+  ok(topic)
+  const grown = assignmentsOf(placeGrowth(image, { topic, newCount: 3, random }))
+  deepStrictEqual(grown.map(String).sort(), ['1002,1001,1,3,2', '1002,1001,3,1,2'])
+  const created = assignmentsOf(placeMirror(image, { count: 2, replicationFactor: 3, random }))
+  deepStrictEqual(created.map(String).sort(), ['1002,1,3,2', '1002,3,1,2'])
+  const none = joinedImage({ brokers: [javaBroker(1, down), lockstepBroker(1001)] })
+  const refused = placeMirror(none, { count: 1, replicationFactor: 1, random })
+  match(refused.ok ? '' : (refused.error.errorMessage ?? ''), /No running Kafka broker/)
+})
+
+test('a draining node gets an added partition only if no broker can take its place', () => {
+  const grown = (...java: number[]) => {
+    const brokers = [...java.map(id => javaBroker(id)), lockstepBroker(1001), lockstepBroker(1002)]
+    const brokerConfigs = { 1001: { [DRAINING_CONFIG]: 'true' } }
+    const image = joinedImage({ brokers, brokerConfigs, topics: { t: [[1001, 1002, 1]] } })
+    const topic = topicByName(image, 't')
+    ok(topic)
+    return assignmentsOf(placeGrowth(image, { topic, newCount: 2, random }))[0]
+  }
+  deepStrictEqual(grown(1), [1002, 1001, 1])
+  deepStrictEqual(grown(1, 2)?.toSorted(), [1, 1002, 2])
 })
 
 test("Lockstep's own topics are on every node, and on up to three real brokers behind them, all three alike", () => {

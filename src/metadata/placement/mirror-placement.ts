@@ -2,11 +2,11 @@
 import type { Random } from '../../core/random.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { ApiError } from '../api-error.ts'
-import { isLockstepNode } from '../lockstep-nodes.ts'
-import type { MetadataImage, TopicImage } from '../metadata-image.ts'
+import { isLockstepNode, javaBrokers } from '../lockstep-nodes.ts'
+import type { BrokerImage, MetadataImage, TopicImage } from '../metadata-image.ts'
 import { least, placeJavaReplicas, shuffled } from './java-replicas.ts'
 import { OWN_TOPICS } from './own-topics.ts'
-import { lockstepReplicas, usableJavaBrokers, usableLockstepNodes } from './usable-brokers.ts'
+import { isCordoned, isDraining, lockstepReplicas, usableJavaBrokers, usableLockstepNodes } from './usable-brokers.ts'
 
 /** Lockstep nodes that hold a mirror partition beside the one that leads it: they take over before any Java broker does. More would only cost disks. */
 export const STAND_INS_MAX = 1
@@ -28,19 +28,21 @@ export type Placement =
 /** `[lockstep nodes…, java brokers…]` per partition: the first is the preferred leader. Refused with INVALID_REPLICATION_FACTOR where brokers are missing. */
 export function placeMirror(image: MetadataImage, wanted: MirrorPlacementWanted): Placement {
   const { count, replicationFactor, random } = wanted
-  const brokers = usableJavaBrokers(image)
   const nodes = usableLockstepNodes(image).map(({ brokerId }) => brokerId)
   if (replicationFactor < 1) return refused('Replication factor must be larger than 0, or -1 for the default.')
-  if (brokers.length < replicationFactor) return tooFew(replicationFactor, brokers.length)
+  const behind = placeOnBrokers(image, { count, replicationFactor, random })
+  if (!behind.ok) return behind
   if (nodes.length === 0) return withoutNode
-  const behind = placeJavaReplicas(brokers, { count, replicationFactor, random })
   const ahead = placeLockstepReplicas(nodes, { ...wanted, image, each: 1 + STAND_INS_MAX })
-  return { ok: true, assignments: behind.map((replicas, partition) => [...(ahead[partition] ?? []), ...replicas]) }
+  return {
+    ok: true,
+    assignments: behind.assignments.map((replicas, partition) => [...(ahead[partition] ?? []), ...replicas]),
+  }
 }
 
 /**
- * Where the partitions that a mirror gets live: as many replicas as its first partition has, which Kafka insists on, and in the
- * same proportion where there are the brokers for it. Refused like `placeMirror`.
+ * Places the partitions that a mirror gains. Kafka requires as many replicas as the first partition has, so nodes and
+ * brokers that are down keep their places, and catch up when they return. Refused like `placeMirror`.
  */
 export function placeGrowth(
   image: MetadataImage,
@@ -50,14 +52,36 @@ export function placeGrowth(
   const count = newCount - topic.partitions.length
   const present = topic.partitions[0]?.replicas ?? []
   const nodes = usableLockstepNodes(image).map(({ brokerId }) => brokerId)
-  const brokers = usableJavaBrokers(image)
-  const each = Math.min(Math.max(1, lockstepReplicas(image, present).length), nodes.length)
-  const replicationFactor = present.length - each
-  if (each === 0) return withoutNode
-  if (brokers.length < replicationFactor) return tooFew(replicationFactor, brokers.length)
-  const behind = placeJavaReplicas(brokers, { count, replicationFactor, random })
+  if (nodes.length === 0) return withoutNode
+  const presentNodes = lockstepReplicas(image, present)
+  const each = Math.min(Math.max(1, presentNodes.length), nodes.length)
+  const unusable = presentNodes.filter(id => !nodes.includes(id))
+  const down = unusable.filter(id => !isDraining(image, id)).slice(0, Math.max(0, presentNodes.length - each))
+  // A draining node gets a replica only if there is no Kafka broker to take its place.
+  const lacking = present.length - each - down.length - assignableJavaBrokers(image).length
+  const kept = [...down, ...unusable.filter(id => !down.includes(id)).slice(0, Math.max(0, lacking))]
+  const behind = placeOnBrokers(image, { count, replicationFactor: present.length - each - kept.length, random })
+  if (!behind.ok) return behind
   const ahead = placeLockstepReplicas(nodes, { image, count, each, random })
-  return { ok: true, assignments: ahead.map((replicas, index) => [...replicas, ...(behind[index] ?? [])]) }
+  const assignments = ahead.map((replicas, index) => [...replicas, ...kept, ...(behind.assignments[index] ?? [])])
+  return { ok: true, assignments }
+}
+
+const assignableJavaBrokers = (image: MetadataImage): BrokerImage[] =>
+  javaBrokers(image).filter(broker => !isCordoned(broker))
+
+/** Like Kafka's own placer, this uses brokers that are down only if too few are running, and needs one that runs. */
+function placeOnBrokers(image: MetadataImage, wanted: MirrorPlacementWanted): Placement {
+  const { count, replicationFactor, random } = wanted
+  const all = assignableJavaBrokers(image)
+  const running = usableJavaBrokers(image)
+  if (all.length < replicationFactor) return tooFew(replicationFactor, all.length)
+  if (running.length >= replicationFactor) return { ok: true, assignments: placeJavaReplicas(running, wanted) }
+  if (running.length === 0) return refused('No running Kafka broker accepts new replicas. Start or uncordon a broker.')
+  const first = placeJavaReplicas(running, { count, replicationFactor: running.length, random })
+  const present = first.map(() => running)
+  const rest = placeJavaReplicas(all, { count, replicationFactor: replicationFactor - running.length, present, random })
+  return { ok: true, assignments: first.map((replicas, partition) => [...replicas, ...(rest[partition] ?? [])]) }
 }
 
 /**
@@ -118,7 +142,7 @@ const refused = (message: string): Placement => ({
 
 const tooFew = (wanted: number, present: number): Placement =>
   refused(
-    `Unable to replicate the partition ${wanted} time(s): The target replication factor of ${wanted} cannot be reached because only ${present} Kafka broker(s) are running and accept new replicas; Lockstep nodes do not count.`,
+    `Unable to replicate the partition ${wanted} time(s): The target replication factor of ${wanted} cannot be reached because only ${present} Kafka broker(s) are registered and accept new replicas; Lockstep nodes do not count.`,
   )
 
 const withoutNode: Placement = refused(
