@@ -1,6 +1,6 @@
 /** The Kafka client for the partitions of a source cluster or a joined cluster. The caller chooses the broker. */
 import { completeBytes } from '../protocol/batches/batch-iteration.ts'
-import { describeConfig } from './cluster-requests.ts'
+import { describeConfig, describeWriteDenial } from './cluster-requests.ts'
 import {
   DEBUGGING_REPLICA,
   describeProducers,
@@ -27,6 +27,8 @@ export class BrokerClient {
   readonly #describeProducers
   readonly abortTransaction
   readonly #describeConfig
+  /** True if that broker's authorizer has a literal DENY WRITE ACL for `User:*` on the topic. */
+  readonly deniesWrites
   readonly #fetch
 
   constructor(connections: Connections) {
@@ -35,6 +37,7 @@ export class BrokerClient {
     this.#describeProducers = perBroker(connections, describeProducers)
     this.abortTransaction = perBroker(connections, writeAbortMarkers)
     this.#describeConfig = perBroker(connections, describeConfig)
+    this.deniesWrites = perBroker(connections, describeWriteDenial)
     this.#fetch = perBroker(connections, fetchPartitions)
   }
 

@@ -1,4 +1,5 @@
-/** Requests about configs and transactions, which every broker serves from its own state. */
+/** Requests about configs, ACLs and transactions, which every broker serves from its own state. */
+import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'
 import { DescribeConfigsApi, type DescribeConfigsResponse } from '../protocol/messages/32-describe-configs.ts'
 import { ListTransactionsApi, type ListTransactionsResponse } from '../protocol/messages/66-list-transactions.ts'
 import { checked } from './broker-error.ts'
@@ -43,6 +44,27 @@ export const describeConfig: SharedApi<{ topic: string; key: string }, string | 
       const { configs } = checked(`DescribeConfigs for topic ${topic}`, results.get(topic))
       return configs.find(({ name }) => name === key)?.value ?? null
     }
+  },
+}
+
+/** Literal topic ACLs that deny WRITE to every principal from every host. */
+const DENY_WRITE_FILTER = {
+  resourceTypeFilter: TOPIC_RESOURCE,
+  patternTypeFilter: 3,
+  principalFilter: 'User:*',
+  hostFilter: '*',
+  operation: 4,
+  permissionType: 2,
+}
+
+/** Takes a topic name. A request has only one filter, so a request for several topics lists all such ACLs. */
+export const describeWriteDenial: SharedApi<string, boolean> = {
+  keyOf: topic => topic,
+  async send(connection, topics) {
+    const resourceNameFilter = topics.length === 1 ? topics[0] : null
+    const { response } = await connection.send(DescribeAclsApi, { ...DENY_WRITE_FILTER, resourceNameFilter })
+    const denied = new Set(checked('DescribeAcls', response).resources.map(({ resourceName }) => resourceName))
+    return topic => denied.has(topic)
   },
 }
 

@@ -1,11 +1,13 @@
 /** Fences among Java brokers: what keeps clients out, is restored, and comes off last; and releases that are taken up again anywhere. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { BrokerError } from '../../client/broker-error.ts'
 import { ManualClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import type { ReleaseRequest } from '../../link/ports/index.ts'
 import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { wholeImageDelta } from '../../metadata/metadata-delta.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
 import { type ClusterSecurity, denyWrite } from './fence-values.ts'
 import { JoinedFence } from './joined-fence.ts'
@@ -20,13 +22,23 @@ function scene({ security, minInSync = 2 }: { security?: ClusterSecurity; minInS
   ])
   const clock = new ManualClock()
   let highWatermark = 10
+  /** What a broker still reports of the fence, or how its requests fail. */
+  const stale = new Map<number, 'config' | 'acl' | 'topic' | 'silent' | 'down'>()
   const fence = new JoinedFence({
     brokerId: 1001,
     controller: cluster.controller,
     client: {
       highWatermark: async () => highWatermark,
       logEnd: async () => highWatermark,
-      topicConfig: async () => String(minInSync),
+      async topicConfig(broker, _topic, key) {
+        if (key !== 'max.message.bytes') return String(minInSync)
+        if (stale.get(broker) === 'silent') await new Promise(() => {})
+        if (stale.get(broker) === 'down') throw new Error('connection refused')
+        if (stale.get(broker) === 'topic')
+          throw new BrokerError('DescribeConfigs', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        return stale.get(broker) === 'config' ? '78' : '1000000'
+      },
+      deniesWrites: async broker => stale.get(broker) === 'acl',
       producerStates: async () => [],
       abortTransaction: async () => {},
     },
@@ -38,7 +50,7 @@ function scene({ security, minInSync = 2 }: { security?: ClusterSecurity; minInS
   const behind = (offset: number) => {
     highWatermark = offset
   }
-  return { cluster, fence, behind, clock }
+  return { cluster, fence, behind, clock, stale }
 }
 
 /** Broker 2 died a while ago. */
@@ -270,3 +282,44 @@ for (const count of [1, 20])
         [[1, 2], { 'retention.ms': '5000' }],
       )
   })
+
+for (const part of ['config', 'acl', 'topic'] as const)
+  test(`a release waits for a broker whose ${part} is out of date`, async () => {
+    const { fence, stale, clock } = scene({ security: { allowsIfNoAcl: false } })
+    await fence.restore(orders)
+    stale.set(2, part)
+    let warnings: readonly string[] | undefined
+    void fence.release(request(fence)).then(result => {
+      warnings = result
+    })
+    await clock.advance(4000)
+    equal(warnings, undefined)
+    stale.clear()
+    await clock.advance(100)
+    deepEqual(warnings, [])
+  })
+
+test('a leader that keeps the fence is named, and the release completes once the controller has fenced it', async () => {
+  const { cluster, fence, stale, clock } = scene()
+  await fence.restore(orders)
+  stale.set(2, 'config')
+  const failover = request(fence, { verb: 'failover' })
+  const first = rejects(fence.release(failover), /broker 2 is behind on metadata/)
+  await clock.advance(11_000)
+  await first
+  const second = fence.release(failover)
+  await clock.advance(1000)
+  cluster.brokers.set(2, javaBroker(2, { fenced: true }))
+  await clock.advance(100)
+  deepEqual(await second, [])
+})
+
+test('a broker that lags without leading, is silent or is down is named and does not block a release', async () => {
+  const { cluster, fence, stale, clock } = scene({ security: { allowsIfNoAcl: false } })
+  cluster.brokers.set(3, javaBroker(3))
+  await fence.restore(orders)
+  stale.set(1, 'silent').set(2, 'down').set(3, 'acl')
+  const released = fence.release(request(fence))
+  await clock.advance(11_000)
+  match((await released).join('\n'), /^broker 1 .*no response.*\nbroker 2 .*refused.*\nbroker 3 is behind on metadata/)
+})

@@ -32,12 +32,13 @@ import {
   obsoleteAllows,
 } from './fence-values.ts'
 import { isTakenAway } from './release-plan.ts'
+import { ReleasePropagation, type ReleasePropagationOptions } from './release-propagation.ts'
 import { TopicEnclosure, type TopicEnclosureOptions } from './topic-enclosure.ts'
 import { TopicRelease, type TopicReleaseOptions } from './topic-release.ts'
 
 export interface JoinedFenceOptions extends TopicReleaseOptions {
   readonly controller: TopicEnclosureOptions['controller'] & Pick<Controller, 'acls' | 'incrementalAlterConfigs'>
-  readonly client: TopicReleaseOptions['client'] & TopicEnclosureOptions['client']
+  readonly client: TopicReleaseOptions['client'] & TopicEnclosureOptions['client'] & ReleasePropagationOptions['client']
   /** Undefined = the cluster has no authorizer. */
   readonly security: ClusterSecurity | undefined
 }
@@ -51,6 +52,7 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
   readonly #o: JoinedFenceOptions
   readonly #release: TopicRelease
   readonly #enclosure: TopicEnclosure
+  readonly #propagation: ReleasePropagation
   readonly #setConfigs: AlterTopicConfigs
   readonly #createAcl: Command<AclEntry>
   readonly #deleteAcl: Command<AclEntry>
@@ -60,6 +62,7 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
     this.#o = options
     this.#release = new TopicRelease(options)
     this.#enclosure = new TopicEnclosure(options)
+    this.#propagation = new ReleasePropagation(options)
     this.#setConfigs = configAlterations(options.controller)
     this.#createAcl = aclCreations(options.controller.acls)
     this.#deleteAcl = aclDeletions(options.controller.acls)
@@ -157,7 +160,7 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
     if (!topic) return warnings
     await this.#takeOff(topic, request.configs)
     await this.#release.grow(request)
-    return warnings
+    return [...warnings, ...(await this.#propagation.wait(topic.id))]
   }
 
   async #takeOff(topic: TopicImage, meant: ReadonlyMap<string, string>): Promise<void> {

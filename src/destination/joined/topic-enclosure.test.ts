@@ -20,6 +20,7 @@ function scene(partitions: readonly (readonly number[])[] = [[1, 2]]) {
     client: {
       producerStates: async () => [],
       abortTransaction: async () => {},
+      deniesWrites: async () => false,
       highWatermark: async () => told.highWatermark,
       logEnd: async (leader, topic, partition) => {
         told.asked.push(`end of ${topic}-${partition} at ${leader}`)

@@ -14,10 +14,11 @@ import { checkCall, checkResult, type HostCluster, transientError } from './host
 import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
 import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
 
+const FENCE_KEY = 'max.message.bytes'
 const CONFIG_SET = 0
 const CONFIG_DELETE = 1
 
-/** Resolves to warnings once every broker has seen the fence removed. */
+/** Resolves to warnings once the controller has removed the fence. */
 export async function releaseTopic(cluster: HostCluster, state: DesiredState, plan: TopicPlan): Promise<string[]> {
   const { name } = plan.topic
   // A reassignment to in-sync replicas completes at once. One that names a lagging replica would wait for it.
@@ -29,12 +30,21 @@ export async function releaseTopic(cluster: HostCluster, state: DesiredState, pl
     await cluster.retrying(() => reassign(cluster, name, plan.replicas))
   for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl))
   await cluster.retrying(() => restoreConfigs(cluster, plan))
-  await cluster.retrying(async () => {
-    for (const broker of cluster.brokerIds)
-      if (hasFenceLimit(await cluster.configs(broker, ConfigResourceType.TOPIC, name)))
-        throw transientError(`broker ${broker} has not applied the new configs`)
-  })
   return warnings
+}
+
+/** Resolves once every broker has applied the removal. Until then, it rejects writes with errors that clients do not retry. */
+export function awaitWritable(cluster: HostCluster, { topic: { name }, acls }: TopicPlan): Promise<void> {
+  const hasFence = async (broker: number): Promise<boolean> => {
+    const limit = await checkCall(cluster.client.topicConfig(broker, name, FENCE_KEY), 'describe configs')
+    if (hasFenceLimit(new Map([[FENCE_KEY, limit]]))) return true
+    return acls.length > 0 && (await checkCall(cluster.client.deniesWrites(broker, name), 'describe ACLs'))
+  }
+  return cluster.retrying(async () => {
+    for (const broker of cluster.brokerIds)
+      if (await hasFence(broker))
+        throw transientError(`broker ${broker} is behind on metadata and has not removed the write fence`)
+  })
 }
 
 async function reassign(cluster: HostCluster, name: string, assignment: TopicPlan['replicas']): Promise<void> {
@@ -51,7 +61,7 @@ async function requireAssignment(cluster: HostCluster, { topic, inSync }: TopicP
   for (const broker of cluster.brokerIds) {
     const [seen] = await cluster.topics([topic.name], broker)
     if (!seen?.partitions.every(({ replicaNodes }, partition) => String(replicaNodes) === String(inSync[partition])))
-      throw transientError('the reassignment has not completed')
+      throw transientError(`broker ${broker} has not applied the reassignment`)
   }
 }
 

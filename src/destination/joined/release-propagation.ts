@@ -1,0 +1,108 @@
+/**
+ * Waits until the Kafka brokers have applied the removal of a write fence. A broker that is behind on metadata rejects
+ * writes with MESSAGE_TOO_LARGE or TOPIC_AUTHORIZATION_FAILED, and clients retry neither.
+ */
+import type { BrokerClient } from '../../client/broker-client.ts'
+import { hasErrorCode } from '../../client/broker-error.ts'
+import { abortable } from '../../core/abort.ts'
+import { type Clock, sharedSleep } from '../../core/clock.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { Controller } from '../../metadata/controller-port.ts'
+import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
+import type { TopicImage } from '../../metadata/metadata-image.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { type ClusterSecurity, fenceConfigs, missingAcls, missingConfigs } from './fence-values.ts'
+
+export interface ReleasePropagationOptions {
+  readonly controller: Pick<Controller, 'image'>
+  readonly client: Pick<BrokerClient, 'topicConfig' | 'deniesWrites'>
+  readonly security: ClusterSecurity | undefined
+  readonly clock: Clock
+}
+
+type BrokerStatus = 'applied' | 'behind' | { readonly error: string }
+
+const WAIT_MS = 10_000
+const POLL_MS = 25
+const FENCE_KEY = 'max.message.bytes'
+
+export class ReleasePropagation {
+  readonly #options: ReleasePropagationOptions
+  readonly #poll: () => Promise<void>
+
+  constructor(options: ReleasePropagationOptions) {
+    this.#options = options
+    this.#poll = sharedSleep(options.clock, POLL_MS)
+  }
+
+  /**
+   * Rejects if a partition leader still reports the fence after the wait, because the topic is not writable then. Other
+   * brokers that lag, and brokers that do not respond, must not block a failover, and become warnings.
+   */
+  async wait(topicId: Uuid): Promise<string[]> {
+    const { controller, clock } = this.#options
+    const topic = controller.image.topics.get(topicId)
+    if (!topic) return []
+    const deadline = new AbortController()
+    const timer = clock.after(WAIT_MS, () => deadline.abort(new Error(`no response within ${WAIT_MS} ms`)))
+    const statuses = await Promise.all(
+      this.#brokers(topic).map(async id => ({ id, status: await this.#follow(id, topic, deadline.signal) })),
+    )
+    timer.cancel()
+    const leaders = this.#leaders(topicId)
+    const blocking = statuses.filter(({ id, status }) => status === 'behind' && leaders.has(id))
+    if (blocking.length > 0) throw new Error(behindText(blocking.map(({ id }) => id).join(', ')))
+    return statuses.flatMap(({ id, status }) => {
+      if (status === 'applied') return []
+      if (status === 'behind') return [behindText(String(id))]
+      return [`broker ${id} did not confirm that the write fence is removed (${status.error}), and may reject writes`]
+    })
+  }
+
+  /** Only leaders check the size of a batch. Any broker may check ACLs, for example as a transaction coordinator. */
+  #brokers(topic: TopicImage): number[] {
+    const { controller, security } = this.#options
+    const leaders = this.#leaders(topic.id)
+    const active = javaBrokers(controller.image).filter(isActiveBroker)
+    return active.map(({ id }) => id).filter(id => security !== undefined || leaders.has(id))
+  }
+
+  #leaders(topicId: Uuid): Set<number> {
+    return new Set(this.#options.controller.image.topics.get(topicId)?.partitions.map(({ leader }) => leader))
+  }
+
+  async #follow(broker: number, topic: TopicImage, deadline: AbortSignal): Promise<BrokerStatus> {
+    let isBehind = false
+    try {
+      while (await abortable(this.#hasFence(broker, topic.name), deadline)) {
+        isBehind = true
+        await this.#poll()
+        const current = this.#options.controller.image.topics.get(topic.id)
+        if (!current || !this.#brokers(current).includes(broker)) break
+      }
+      return 'applied'
+    } catch (error) {
+      return isBehind && deadline.aborted ? 'behind' : { error: messageOf(error) }
+    }
+  }
+
+  /** The ACL is checked second: a broker that has not seen the topic yet does not have its ACL either. */
+  async #hasFence(broker: number, topic: string): Promise<boolean> {
+    const { controller, client, security } = this.#options
+    try {
+      const limit = await client.topicConfig(broker, topic, FENCE_KEY)
+      // The intended limit of a topic can equal that of the fence.
+      if (limit === fenceConfigs.get(FENCE_KEY) && missingConfigs(controller.image, topic).has(FENCE_KEY)) return true
+    } catch (error) {
+      if (hasErrorCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)) return true
+      throw error
+    }
+    if (!security || !(await client.deniesWrites(broker, topic))) return false
+    // An operator may have created the same ACL since.
+    return missingAcls(controller.image, topic, security).length > 0
+  }
+}
+
+const behindText = (brokers: string): string =>
+  `broker ${brokers} is behind on metadata and rejects writes until it has removed the write fence. Check its connection to the controller, or restart it`
