@@ -1,4 +1,4 @@
-/** A new leader epoch for a cut: a Kafka broker leads for a moment, or a replica that lags is taken away and given back; the order of replicas stays. */
+/** A new leader epoch for a cut: a Kafka broker leads for a moment; the order of replicas stays. */
 import { deepEqual, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { silentLogger } from '../../core/logger.ts'
@@ -40,12 +40,18 @@ test('a node that stands in for another one leaves the order as it was', async (
   deepEqual([placed().leader, placed().replicas], [1001, [1002, 1001, 1]])
 })
 
-test('where no Kafka broker is in sync, one that lags is taken away and given back', async () => {
-  const { cluster, placed, begin } = scene([1001, 1, 2], [1001])
-  const before = placed().leaderEpoch
+test('where no Kafka broker is in sync, none loses its replica and the blocker is named', async () => {
+  const { cluster, begin } = scene([1001, 1, 2], [1001])
+  await rejects(begin(), /until a Kafka broker is in sync/)
+  deepEqual(cluster.commands, [])
+})
+
+test('an addition that waits for a stopped broker does not prevent a new epoch', async () => {
+  const { cluster, placed, begin } = scene([1001, 1, 2], [1001, 1])
+  cluster.brokers.set(2, javaBroker(2, { fenced: true }))
+  Object.assign(placed(), { addingReplicas: [2] })
   await begin()
-  deepEqual(cluster.commands, ['orders-0 to 1001,1', 'orders-0 to 1001,1,2'])
-  deepEqual([placed().leader, placed().leaderEpoch, placed().replicas], [1001, before + 1, [1001, 1, 2]])
+  deepEqual([placed().leader, placed().leaderEpoch, placed().replicas], [1001, 2, [1001, 1, 2]])
 })
 
 test('the order is restored where the election fails or its answer is lost, and the failure is told', async () => {

@@ -10,6 +10,7 @@ import type { ClusterCommands, NamedPartition } from '../../metadata/cluster-com
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isActiveBroker, isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
+import { isPending, isStalled } from '../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 
 export interface EpochForkOptions {
@@ -29,16 +30,19 @@ export class EpochFork {
 
   /** Resolves when this node leads in a later epoch. Rejects when it does not: whoever leads then begins an epoch of its own. */
   async begin(topicId: Uuid, partition: number): Promise<void> {
-    const { brokerId, logger } = this.#o
+    const { brokerId, controller, logger } = this.#o
     const before = this.#placed(topicId, partition)
     if (before.leader !== brokerId) throw new Error(`partition ${partition} is led by ${before.leader} now`)
-    if (before.addingReplicas.length > 0 || before.removingReplicas.length > 0)
+    // An addition that waits for a stopped broker may be pending for days, and a change of order leaves it as it is.
+    if (before.removingReplicas.length > 0 || (isPending(before) && !isStalled(controller.image, before)))
       throw new Error(`partition ${partition} cannot be truncated during a reassignment`)
     const topic = this.#nameOf(topicId)
     const standIn = this.#standIn(before)
     const about = { topic, partition }
-    if (standIn === undefined) await this.#withoutLaggard(about, before)
-    else await this.#ledBy(standIn, about, before)
+    // Removing a replica would start an epoch too, but a broker outside the ISR may hold the only copy on Kafka.
+    if (standIn === undefined)
+      throw new Error(`partition ${partition} cannot be truncated until a Kafka broker is in sync. Start its brokers`)
+    await this.#ledBy(standIn, about, before)
     const { leader, leaderEpoch } = this.#placed(topicId, partition)
     if (leader !== brokerId || leaderEpoch <= before.leaderEpoch)
       throw new Error(`partition ${partition} is led by ${leader} in epoch ${leaderEpoch} now`)
@@ -66,19 +70,6 @@ export class EpochFork {
     }
     await this.#elect(about)
     if (replicas[0] !== brokerId) await this.#reassign(about, replicas)
-  }
-
-  /** No other broker is in sync. The controller begins an epoch too where a replica is taken away, which will copy everything anew. */
-  async #withoutLaggard(about: NamedPartition, { replicas, isr }: PartitionImage): Promise<void> {
-    const laggard = replicas.findLast(id => !isr.includes(id))
-    if (laggard === undefined)
-      throw new Error(`partition ${about.partition}: no Kafka broker is available as a temporary leader`)
-    const kept = replicas.filter(id => id !== laggard)
-    try {
-      await this.#reassign(about, kept)
-    } finally {
-      await this.#reassign(about, replicas)
-    }
   }
 
   async #reassign(about: NamedPartition, replicas: readonly number[]): Promise<void> {

@@ -2,6 +2,7 @@
 import type { ClusterCommands } from '../../metadata/cluster-commands.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { lockstepNode } from '../../metadata/lockstep-nodes.ts'
+import { reassignmentGoal, withPreferredLeader } from '../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import type { OwnTopic } from './own-topic.ts'
 
@@ -26,12 +27,12 @@ export class StateHandOver {
   nextCandidate(): number | undefined {
     const { brokerId, state, controller } = this.#options
     if (!state.partition) return undefined
-    const { leader, replicas, isr, addingReplicas, removingReplicas } = state.partition
-    const inSync = replicas.filter(
+    const { leader, isr } = state.partition
+    const inSync = reassignmentGoal(state.partition).filter(
       id => id !== brokerId && isr.includes(id) && lockstepNode(controller.image, id)?.isActive,
     )
     this.#tried = new Set(inSync.filter(id => this.#tried.has(id)))
-    if (leader !== brokerId || addingReplicas.length > 0 || removingReplicas.length > 0) return undefined
+    if (leader !== brokerId) return undefined
     return inSync.find(id => !this.#tried.has(id))
   }
 
@@ -40,7 +41,8 @@ export class StateHandOver {
     const { brokerId, state, controller } = this.#options
     const next = this.nextCandidate()
     if (next === undefined || !state.partition) return false
-    const order = [next, ...state.partition.replicas.filter(id => id !== next && id !== brokerId), brokerId]
+    const replicas = withPreferredLeader(controller.image, state.partition, next)
+    const order = [...replicas.filter(id => id !== brokerId), ...replicas.filter(id => id === brokerId)]
     const named = { topic: state.name, partition: 0 }
     const [moved] = await controller.cluster.alterPartitionReassignments([{ ...named, replicas: order }])
     if (moved && moved.errorCode !== ErrorCode.NONE) throw new Error(moved.errorMessage ?? errorName(moved.errorCode))

@@ -159,3 +159,15 @@ test('a move of others is waited for, and a command that fails is made again', a
   await patiently(fence.enclose(orders))
   deepEqual(placed().leader, 1001)
 })
+
+// A failover without a broker leaves the addition of that broker pending, and a restore waited for it.
+test('the pending addition of a stopped broker does not hold up the copy or the election', async () => {
+  const { cluster, fence, placed, patiently } = scene()
+  cluster.brokers.set(2, javaBroker(2, { fenced: true }))
+  Object.assign(placed(), { isr: [1], addingReplicas: [2] })
+  await rejects(patiently(fence.enclose(orders)), /is being copied/)
+  deepEqual(placed().replicas, [1, 2, 1001])
+  Object.assign(placed(), { isr: [1, 1001], addingReplicas: [2] })
+  await patiently(fence.enclose(orders))
+  deepEqual(placed().leader, 1001)
+})

@@ -14,7 +14,7 @@ import type { ClusterCommands, NamedPartition, Reassignment } from '../../metada
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/metadata-image.ts'
-import { isMoving } from '../../metadata/placement/reassignment.ts'
+import { isMoving, isPending, isStalled, reassignmentGoal } from '../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { type PartitionCommand, preferredElections, reassignments } from '../controller-batches.ts'
 import { fenceConfigs } from './fence-values.ts'
@@ -111,16 +111,18 @@ export class TopicEnclosure {
   }
 
   #isInSync(placed: PartitionImage): boolean {
-    return !isMoving(placed) && placed.isr.includes(this.#o.brokerId)
+    return !isMoving(this.#o.controller.image, placed) && placed.isr.includes(this.#o.brokerId)
   }
 
   /** Where the replicas are to be, if they are not and nobody else moves them. */
-  #goal({ replicas, removingReplicas, addingReplicas }: PartitionImage): readonly number[] | undefined {
+  #goal(placed: PartitionImage): readonly number[] | undefined {
     const { brokerId, controller } = this.#o
-    const present = replicas.filter(id => !removingReplicas.includes(id))
+    const present = reassignmentGoal(placed)
     const java = present.filter(id => !isLockstepNode(controller.image, id))
     const isOurs = java.length < present.length
-    if (!isOurs && (addingReplicas.length > 0 || removingReplicas.length > 0)) return undefined
+    // After a failover without a broker, the addition of that broker stays pending until it returns.
+    const awaitsBroker = placed.removingReplicas.length === 0 && isStalled(controller.image, placed)
+    if (!isOurs && isPending(placed) && !awaitsBroker) return undefined
     const goal = present[0] === brokerId ? [brokerId, ...java] : [...java, brokerId]
     return goal.length === present.length && goal.every((id, index) => id === present[index]) ? undefined : goal
   }

@@ -1,7 +1,9 @@
 /** Where Lockstep's own topics live in a joined cluster: on every Lockstep node, and on real brokers behind them. The joined destination asks at their creation, the placement keeper afterwards. */
 import type { Random } from '../../core/random.ts'
-import { type MetadataImage, topicByName } from '../metadata-image.ts'
+import { isJavaBroker } from '../lockstep-nodes.ts'
+import { type MetadataImage, type PartitionImage, topicByName } from '../metadata-image.ts'
 import { placeJavaReplicas } from './java-replicas.ts'
+import { isMoving, isRunning, reassignmentGoal } from './reassignment.ts'
 import { isDraining, javaReplicas, lockstepReplicas, usableJavaBrokers, usableLockstepNodes } from './usable-brokers.ts'
 
 /** One partition each. */
@@ -46,16 +48,32 @@ export const minInsyncReplicasOf = (replicas: number): number => (replicas > 2 ?
  */
 export function ownTopicMove(image: MetadataImage, replicas: readonly number[]): readonly number[] | undefined {
   const usable = usableLockstepNodes(image).map(({ brokerId }) => brokerId)
-  // A node that is only down for a while keeps its place.
-  const kept = lockstepReplicas(image, replicas).filter(
-    id => usable.includes(id) || (image.brokers.get(id)?.fenced === true && !isDraining(image, id)),
-  )
+  // A node that is shutting down or is down keeps its replica, so that it can coordinate as soon as it is back.
+  const kept = lockstepReplicas(image, replicas).filter(id => !isDraining(image, id))
   const nodes = [...kept, ...usable.filter(id => !kept.includes(id))]
   const brokers = javaReplicas(image, replicas)
+  // Nothing is committed without a Kafka broker, so another one is added while all of these are down.
+  const [substitute] = brokers.some(id => isRunning(image, id)) ? [] : usableJavaBrokers(image)
+  if (substitute) brokers.push(substitute.id)
   const wanted = [...nodes, ...brokers]
   if (usable.length === 0 || brokers.length === 0) return undefined
-  return wanted.length === replicas.length && wanted.every((id, index) => id === replicas[index]) ? undefined : wanted
+  return isSame(wanted, replicas) ? undefined : wanted
 }
+
+/**
+ * `ownTopicMove` for a partition that may have a pending reassignment. One that makes progress ends first, unless it
+ * removes a node that is to stay: earlier releases requested that for a node in controlled shutdown.
+ */
+export function ownTopicTarget(image: MetadataImage, placed: PartitionImage): readonly number[] | undefined {
+  const { replicas, removingReplicas } = placed
+  const present = replicas.filter(id => !(removingReplicas.includes(id) && isJavaBroker(image, id)))
+  const wanted = ownTopicMove(image, present) ?? present
+  if (isSame(wanted, reassignmentGoal(placed))) return undefined
+  return !isMoving(image, placed) || wanted.some(id => removingReplicas.includes(id)) ? wanted : undefined
+}
+
+const isSame = (a: readonly number[], b: readonly number[]): boolean =>
+  a.length === b.length && a.every((id, index) => id === b[index])
 
 /** As they are listed, then the others. */
 const inOrderOf = (listed: readonly number[], wanted: readonly number[]): number[] => [

@@ -4,6 +4,7 @@ import { javaReplicas } from '../../controller/joined/placement/java-replicas.ts
 import { MirrorMover } from '../../controller/joined/placement/mirror-mover.ts'
 import { MirrorWatch } from '../../controller/joined/placement/mirror-watch.ts'
 import { OwnTopicKeeper } from '../../controller/joined/placement/own-topic-keeper.ts'
+import { StalledRemovals } from '../../controller/joined/placement/stalled-removals.ts'
 import { StandInKeeper } from '../../controller/joined/placement/stand-in-keeper.ts'
 import { type TopicOwnersOptions, topicOwners } from '../../controller/joined/placement/topic-owner.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -48,7 +49,7 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
   const evictor = new Evictor({ ...shared, random })
   const watch = new MirrorWatch({ ...shared, leadingProblem })
   const keeper = new OwnTopicKeeper(shared)
-  for (const each of [evictor, watch, keeper]) {
+  for (const each of [evictor, watch, keeper, new StalledRemovals(shared)]) {
     await controller.subscribe(each)
     startup.onStop(each.name, () => each.close())
     each.start()

@@ -5,7 +5,8 @@ import fc from 'fast-check'
 import { seededRandom } from '../../../core/random.ts'
 import { javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
 import type { PartitionImage } from '../../../metadata/metadata-image.ts'
-import { evictionPlan, evictorOf, needsEviction, reassignmentGoal } from './eviction-plan.ts'
+import { reassignmentGoal } from '../../../metadata/placement/reassignment.ts'
+import { evictionPlan, evictorOf, needsEviction } from './eviction-plan.ts'
 
 const random = seededRandom(3)
 const all = [javaBroker(1), javaBroker(2), javaBroker(3), lockstepBroker(1001), lockstepBroker(1002)]

@@ -1,8 +1,9 @@
 /** How a foreign partition leaves the Lockstep nodes: pure decisions over the image, carried out by the evictor. */
 import type { Random } from '../../../core/random.ts'
-import { isActiveBroker, isLockstepNode, lockstepNodes } from '../../../metadata/lockstep-nodes.ts'
+import { isLockstepNode, lockstepNodes } from '../../../metadata/lockstep-nodes.ts'
 import type { MetadataImage, PartitionImage } from '../../../metadata/metadata-image.ts'
 import { placeJavaReplicas } from '../../../metadata/placement/java-replicas.ts'
+import { isRunning, reassignmentGoal } from '../../../metadata/placement/reassignment.ts'
 import { javaReplicas, usableJavaBrokers } from '../../../metadata/placement/usable-brokers.ts'
 
 export interface EvictionPlan {
@@ -25,7 +26,7 @@ export function evictionPlan(
   const goal = reassignmentGoal(partition)
   if (!needsEviction(image, partition)) return undefined
   const kept = javaReplicas(image, goal)
-  const missing = Math.max(0, goal.length - kept.length) + (kept.some(id => isAlive(image, id)) ? 0 : 1)
+  const missing = Math.max(0, goal.length - kept.length) + (kept.some(id => isRunning(image, id)) ? 0 : 1)
   const usable = usableJavaBrokers(image)
   const present = kept.flatMap(id => image.brokers.get(id) ?? [])
   const [substitutes = []] = placeJavaReplicas(usable, {
@@ -38,20 +39,16 @@ export function evictionPlan(
   const settle = [...kept, ...substitutes].slice(0, Math.max(goal.length, 1))
   const inSync = kept.filter(id => partition.isr.includes(id))
   if (inSync.length > 0) return { leave: inSync, settle }
-  const alive = [...kept.filter(id => isAlive(image, id)), ...substitutes][0]
+  const alive = [...kept.filter(id => isRunning(image, id)), ...substitutes][0]
   return alive === undefined ? undefined : { leave: [alive], settle }
 }
-
-/** Where the partition's replicas will be when the reassignment that is under way, if one is, has come to its end. */
-export const reassignmentGoal = ({ replicas, removingReplicas }: PartitionImage): number[] =>
-  replicas.filter(id => !removingReplicas.includes(id))
 
 /** Is it meant to stay on a Lockstep node, or on its way to brokers none of which can ever be in sync? */
 export function needsEviction(image: MetadataImage, partition: PartitionImage): boolean {
   const goal = reassignmentGoal(partition)
   if (goal.some(id => isLockstepNode(image, id))) return true
   if (!isOnLockstep(image, partition)) return false
-  return !goal.some(id => isAlive(image, id))
+  return !goal.some(id => isRunning(image, id))
 }
 
 export const isOnLockstep = (image: MetadataImage, { replicas }: PartitionImage): boolean =>
@@ -61,9 +58,4 @@ export const isOnLockstep = (image: MetadataImage, { replicas }: PartitionImage)
 export function evictorOf(image: MetadataImage, { replicas }: PartitionImage): number | undefined {
   const nodes = lockstepNodes(image).filter(({ fenced }) => !fenced)
   return (nodes.find(({ brokerId }) => replicas.includes(brokerId)) ?? nodes[0])?.brokerId
-}
-
-function isAlive(image: MetadataImage, id: number): boolean {
-  const broker = image.brokers.get(id)
-  return broker !== undefined && isActiveBroker(broker)
 }

@@ -8,8 +8,9 @@ import type { ClusterCommands, Reassignment } from '../../../metadata/cluster-co
 import type { Controller, ImageSubscriber } from '../../../metadata/controller-port.ts'
 import type { MetadataDelta } from '../../../metadata/metadata-delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
+import { reassignmentGoal } from '../../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
-import { evictionPlan, evictorOf, isOnLockstep, needsEviction, reassignmentGoal } from './eviction-plan.ts'
+import { evictionPlan, evictorOf, isOnLockstep, needsEviction } from './eviction-plan.ts'
 import { LookLoop } from './look-loop.ts'
 import type { TopicOwner } from './topic-owner.ts'
 

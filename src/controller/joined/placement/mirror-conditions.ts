@@ -1,8 +1,8 @@
 /** What is not as it should be about where a mirror partition lives and who leads it: pure, for the watch over mirrors and what it tells. */
-import { isActiveBroker, isLockstepNode } from '../../../metadata/lockstep-nodes.ts'
+import { isLockstepNode } from '../../../metadata/lockstep-nodes.ts'
 import type { MetadataImage, PartitionImage } from '../../../metadata/metadata-image.ts'
+import { isRunning, reassignmentGoal } from '../../../metadata/placement/reassignment.ts'
 import { isDraining, lockstepReplicas } from '../../../metadata/placement/usable-brokers.ts'
-import { reassignmentGoal } from './eviction-plan.ts'
 
 /**
  * `LED_BY_KAFKA`: a Java broker leads, so nothing is mirrored. `LED_BY_STAND_IN`: another Lockstep node than the preferred one.
@@ -22,21 +22,29 @@ export interface MirrorCondition {
   readonly returnsTo: number | undefined
 }
 
-/** Undefined = led by its preferred Lockstep node. */
-export function conditionOf(image: MetadataImage, partition: PartitionImage): MirrorCondition | undefined {
+/**
+ * Undefined = led by its preferred Lockstep node. If no other node can lead, one that a pending reassignment removes
+ * does. For Lockstep's own topics that includes a draining node, because a failover needs a link coordinator.
+ */
+export function conditionOf(
+  image: MetadataImage,
+  partition: PartitionImage,
+  owner: 'mirror' | 'own' = 'mirror',
+): MirrorCondition | undefined {
   const goal = reassignmentGoal(partition)
   const nodes = lockstepReplicas(image, goal)
   const [preferred] = goal
   // Who moved it away, by the kill switch perhaps, decides; `lockstep mirror move` brings it back.
   if (preferred === undefined || nodes.length === 0) return { name: 'OFF_LOCKSTEP', returnsTo: undefined }
-  const available = (id: number): boolean => {
-    const broker = image.brokers.get(id)
-    return broker !== undefined && isActiveBroker(broker) && partition.isr.includes(id) && !isDraining(image, id)
-  }
+  const isInSync = (id: number): boolean => isRunning(image, id) && partition.isr.includes(id)
+  const available = (id: number): boolean => isInSync(id) && !isDraining(image, id)
   const { leader } = partition
   if (leader < 0) return { name: 'WITHOUT_LEADER', returnsTo: undefined }
   if (!isLockstepNode(image, preferred)) return { name: 'NOT_PREFERRED', returnsTo: undefined }
-  if (!isLockstepNode(image, leader)) return { name: 'LED_BY_KAFKA', returnsTo: nodes.find(available) }
+  if (!isLockstepNode(image, leader)) {
+    const lastResort = lockstepReplicas(image, partition.replicas).find(owner === 'own' ? isInSync : available)
+    return { name: 'LED_BY_KAFKA', returnsTo: nodes.find(available) ?? lastResort }
+  }
   if (leader === preferred) return undefined
   return { name: 'LED_BY_STAND_IN', returnsTo: available(preferred) ? preferred : undefined }
 }

@@ -8,6 +8,7 @@ import { DRAINING_CONFIG, isDraining } from '../../../metadata/placement/usable-
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { joinedError } from '../joined-errors.ts'
 import { type MovePlan, type PlannedMove, planDrain, planMove } from './move-plan.ts'
+import { replaceReassignments } from './replace-reassignments.ts'
 import type { TopicOwner } from './topic-owner.ts'
 
 export interface MirrorMoverOptions {
@@ -87,7 +88,8 @@ export class MirrorMover {
 
   async #ask(moves: readonly PlannedMove[]): Promise<MoveOutcome[]> {
     const { cluster } = this.#o.controller
-    const answers = await cluster.alterPartitionReassignments(
+    const answers = await replaceReassignments(
+      this.#o.controller,
       moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
     )
     const errors = new Map(answers.map(answer => [`${answer.topic}-${answer.partition}`, refusal(answer)]))

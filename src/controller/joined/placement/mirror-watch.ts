@@ -7,10 +7,10 @@ import type { ClusterCommands, NamedPartition } from '../../../metadata/cluster-
 import type { Controller, ImageSubscriber } from '../../../metadata/controller-port.ts'
 import type { MetadataDelta } from '../../../metadata/metadata-delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
-import { isMoving } from '../../../metadata/placement/reassignment.ts'
+import { withPreferredLeader } from '../../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { LookLoop } from './look-loop.ts'
-import { conditionOf, type MirrorCondition, type MirrorConditionName, withFirst } from './mirror-conditions.ts'
+import { conditionOf, type MirrorCondition, type MirrorConditionName } from './mirror-conditions.ts'
 import type { TopicOwner } from './topic-owner.ts'
 
 export interface MirrorWatchOptions {
@@ -131,7 +131,7 @@ export class MirrorWatch implements ImageSubscriber {
       if (owner === 'foreign') this.#topics.delete(id)
       if (!topic || (owner !== 'mirror' && owner !== 'own')) continue
       for (const [partition, placed] of topic.partitions.entries()) {
-        const condition = conditionOf(image, placed)
+        const condition = conditionOf(image, placed, owner)
         if (condition) yield { key: `${id}-${partition}`, topic, partition, placed, condition }
       }
     }
@@ -142,9 +142,10 @@ export class MirrorWatch implements ImageSubscriber {
     const findings = [...this.#findings(controller.image)]
     this.#remember(findings)
     const nowMs = clock.monotonicMs()
-    const due = findings.filter(({ key, topic, partition, placed, condition }) => {
+    const due = findings.filter(({ key, topic, partition, condition }) => {
       const watched = this.#watched.get(key)
-      if (!watched || condition.returnsTo !== brokerId || watched.nextMs > nowMs || isMoving(placed)) return false
+      // A pending reassignment is no reason to wait: it may last as long as a broker is down.
+      if (!watched || condition.returnsTo !== brokerId || watched.nextMs > nowMs) return false
       watched.reason = this.#o.leadingProblem(topic.id, partition) ?? null
       return watched.reason === null
     })
@@ -204,7 +205,7 @@ export class MirrorWatch implements ImageSubscriber {
           behind.map(({ topic, partition, placed }) => ({
             topic: topic.name,
             partition,
-            replicas: withFirst(placed.replicas, brokerId),
+            replicas: withPreferredLeader(controller.image, placed, brokerId),
           })),
         ),
         due,

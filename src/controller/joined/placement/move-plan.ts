@@ -4,13 +4,13 @@ import { lockstepNode } from '../../../metadata/lockstep-nodes.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
 import { least } from '../../../metadata/placement/java-replicas.ts'
 import { firstPlaces, STAND_INS_MAX } from '../../../metadata/placement/mirror-placement.ts'
+import { reassignmentGoal } from '../../../metadata/placement/reassignment.ts'
 import {
   isDraining,
   javaReplicas,
   lockstepReplicas,
   usableLockstepNodes,
 } from '../../../metadata/placement/usable-brokers.ts'
-import { reassignmentGoal } from './eviction-plan.ts'
 import { withFirst } from './mirror-conditions.ts'
 
 /** A partition and where its replicas go, the preferred leader first. */

@@ -2,14 +2,14 @@
 import type { Clock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Logger } from '../../../core/logger.ts'
-import type { ClusterCommands, Reassignment } from '../../../metadata/cluster-commands.ts'
+import type { ClusterCommands } from '../../../metadata/cluster-commands.ts'
 import type { Controller, ImageSubscriber } from '../../../metadata/controller-port.ts'
 import { topicByName } from '../../../metadata/metadata-image.ts'
-import { OWN_TOPICS, ownTopicMove } from '../../../metadata/placement/own-topics.ts'
-import { isMoving } from '../../../metadata/placement/reassignment.ts'
+import { OWN_TOPICS, ownTopicTarget } from '../../../metadata/placement/own-topics.ts'
 import { usableLockstepNodes } from '../../../metadata/placement/usable-brokers.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { LookLoop } from './look-loop.ts'
+import { type ReplicaTarget, replaceReassignments } from './replace-reassignments.ts'
 
 export interface OwnTopicKeeperOptions {
   readonly brokerId: number
@@ -55,16 +55,14 @@ export class OwnTopicKeeper implements ImageSubscriber {
     const { image } = controller
     // One node acts.
     if (usableLockstepNodes(image)[0]?.brokerId !== brokerId || clock.monotonicMs() < this.#nextMs) return false
-    const asked = OWN_TOPICS.flatMap((topic): Reassignment[] => {
+    const asked = OWN_TOPICS.flatMap((topic): ReplicaTarget[] => {
       const placed = topicByName(image, topic)?.partitions[0]
-      // A reassignment that is under way, ours or another tool's, ends first.
-      if (!placed || isMoving(placed)) return []
-      const replicas = ownTopicMove(image, placed.replicas)
+      const replicas = placed && ownTopicTarget(image, placed)
       return replicas ? [{ topic, partition: 0, replicas }] : []
     })
     if (asked.length === 0) return false
     this.#nextMs = clock.monotonicMs() + RETRY_MS
-    for (const { topic, errorCode, errorMessage } of await controller.cluster.alterPartitionReassignments(asked))
+    for (const { topic, errorCode, errorMessage } of await replaceReassignments(controller, asked))
       if (errorCode !== ErrorCode.NONE)
         logger.warn('could not reassign an internal topic of Lockstep', {
           topic,

@@ -3,6 +3,7 @@ import type { NamedPartition, Reassignment } from '../../../metadata/cluster-com
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
 import { least } from '../../../metadata/placement/java-replicas.ts'
 import { firstPlaces, STAND_INS_MAX } from '../../../metadata/placement/mirror-placement.ts'
+import { copyingReplicas, isPending, isStalled } from '../../../metadata/placement/reassignment.ts'
 import { isDraining, lockstepReplicas, usableLockstepNodes } from '../../../metadata/placement/usable-brokers.ts'
 
 export interface StandInsWanted {
@@ -50,9 +51,10 @@ function partitionsOf(image: MetadataImage, node: number, topics: Iterable<Topic
   for (const topic of topics)
     for (const [partition, placed] of topic.partitions.entries()) {
       if (placed.leader !== node) continue
-      if (placed.addingReplicas.length > 0 || placed.removingReplicas.length > 0)
-        underWay += lockstepReplicas(image, placed.addingReplicas).length > 0 ? 1 : 0
-      else if (placed.replicas[0] === node && lockstepReplicas(image, placed.replicas).length <= STAND_INS_MAX)
+      if (lockstepReplicas(image, copyingReplicas(image, placed)).length > 0) underWay++
+      // An addition that waits for a stopped broker may be pending for days.
+      const isBusy = isPending(placed) && (placed.removingReplicas.length > 0 || !isStalled(image, placed))
+      if (!isBusy && placed.replicas[0] === node && lockstepReplicas(image, placed.replicas).length <= STAND_INS_MAX)
         alone.push({ topic: topic.name, partition, placed })
     }
   return { alone, underWay }

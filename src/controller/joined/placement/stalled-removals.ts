@@ -1,0 +1,172 @@
+/**
+ * Completes reassignments that remove a Lockstep node and wait for a replica that is down: those of drains, moves and
+ * evictions, whichever node or release requested them. A joined node runs one.
+ *
+ * The partition moves to the running replicas of its target first. A second request adds the stopped Kafka brokers
+ * again, and stays pending until they return. Stopped nodes get their replicas back from the keepers.
+ */
+import type { Clock } from '../../../core/clock.ts'
+import { messageOf } from '../../../core/errors.ts'
+import type { Logger } from '../../../core/logger.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { ImageSubscriber } from '../../../metadata/controller-port.ts'
+import { isJavaBroker, isLockstepNode, lockstepNodes } from '../../../metadata/lockstep-nodes.ts'
+import type { MetadataDelta } from '../../../metadata/metadata-delta.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
+import {
+  isRunning,
+  isStalled,
+  mayCancel,
+  needsCancellation,
+  reassignmentGoal,
+} from '../../../metadata/placement/reassignment.ts'
+import { javaReplicas } from '../../../metadata/placement/usable-brokers.ts'
+import { ErrorCode, errorName } from '../../../protocol/errors.ts'
+import { LookLoop } from './look-loop.ts'
+import { type ReassigningController, type ReplicaTarget, replaceReassignments } from './replace-reassignments.ts'
+import type { TopicOwner } from './topic-owner.ts'
+
+export interface StalledRemovalsOptions {
+  readonly brokerId: number
+  readonly controller: ReassigningController
+  readonly ownerOf: (topic: TopicImage) => TopicOwner
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Before the first attempt and between attempts. The component that requested the reassignment may replace it first. */
+const WAIT_MS = 3000
+const BATCH_MAX = 200
+/** The controller keeps rejecting a broker that the operator has cordoned. */
+const RESTORE_ATTEMPTS_MAX = 20
+
+/** Kafka brokers that are to get their replicas back. */
+interface Restoration {
+  readonly topicId: Uuid
+  readonly partition: number
+  readonly brokers: readonly number[]
+  attempts: number
+  nextMs: number
+}
+
+/** To be subscribed to the controller. */
+export class StalledRemovals implements ImageSubscriber {
+  readonly name = 'stalled reassignments'
+  readonly #options: StalledRemovalsOptions
+  readonly #loop: LookLoop
+  /** Topics with a pending removal. */
+  readonly #topics = new Set<Uuid>()
+  readonly #restorations = new Map<string, Restoration>()
+  #dueMs = new Map<string, number>()
+
+  constructor(options: StalledRemovalsOptions) {
+    this.#options = options
+    const { clock, logger } = options
+    const failed = (error: unknown): void =>
+      logger.warn('could not complete stalled reassignments', { reason: messageOf(error) })
+    this.#loop = new LookLoop({ clock, look: () => this.#check(), failed })
+  }
+
+  onImage(_image: MetadataImage, delta: MetadataDelta): void {
+    for (const id of delta.deletedTopics.keys()) this.#topics.delete(id)
+    for (const [id, { after }] of delta.changedTopics) {
+      if (after.partitions.some(({ removingReplicas }) => removingReplicas.length > 0)) this.#topics.add(id)
+      else this.#topics.delete(id)
+    }
+    this.#loop.onDelta(delta)
+  }
+
+  start(): void {
+    this.#loop.start()
+  }
+
+  close(): Promise<void> {
+    return this.#loop.close()
+  }
+
+  async #check(): Promise<boolean> {
+    const due = this.#dueTargets()
+    await this.#reassign(due)
+    const restored = this.#dueRestorations()
+    await this.#reassign(restored)
+    return Math.max(due.length, restored.length) >= BATCH_MAX
+  }
+
+  #dueTargets(): ReplicaTarget[] {
+    const { controller, brokerId, clock, ownerOf, logger } = this.#options
+    const { image } = controller
+    const nowMs = clock.monotonicMs()
+    const earlier = this.#dueMs
+    this.#dueMs = new Map()
+    // One node acts.
+    if (lockstepNodes(image).find(({ isActive }) => isActive)?.brokerId !== brokerId) return []
+    const due: ReplicaTarget[] = []
+    for (const topic of [...this.#topics].flatMap(id => image.topics.get(id) ?? []))
+      for (const [partition, placed] of topic.partitions.entries()) {
+        const replicas = runningTarget(image, placed, ownerOf(topic))
+        if (!replicas) continue
+        const key = `${topic.id}-${partition}`
+        const dueMs = earlier.get(key) ?? nowMs + WAIT_MS
+        const isDue = dueMs <= nowMs && due.length < BATCH_MAX
+        this.#dueMs.set(key, isDue ? nowMs + WAIT_MS : dueMs)
+        if (!isDue) continue
+        const brokers = javaReplicas(image, reassignmentGoal(placed)).filter(id => !replicas.includes(id))
+        if (brokers.length > 0)
+          this.#restorations.set(key, { topicId: topic.id, partition, brokers, attempts: 0, nextMs: 0 })
+        logger.info('completing a reassignment without its stopped replicas', { topic: topic.name, partition, brokers })
+        due.push({ topic: topic.name, partition, replicas })
+      }
+    return due
+  }
+
+  #dueRestorations(): ReplicaTarget[] {
+    const { controller, clock, logger } = this.#options
+    const { image } = controller
+    const nowMs = clock.monotonicMs()
+    const due: ReplicaTarget[] = []
+    for (const [key, restoration] of this.#restorations) {
+      const { topicId, partition, brokers, nextMs } = restoration
+      const topic = image.topics.get(topicId)
+      const placed = topic?.partitions[partition]
+      if (placed && placed.removingReplicas.length > 0) continue
+      const missing = javaReplicas(image, brokers).filter(id => !placed?.replicas.includes(id))
+      if (!topic || !placed || missing.length === 0) this.#restorations.delete(key)
+      else if (restoration.attempts >= RESTORE_ATTEMPTS_MAX) {
+        this.#restorations.delete(key)
+        logger.warn('could not restore the replicas of a partition', { topic: topic.name, partition, brokers: missing })
+      } else if (nextMs <= nowMs && due.length < BATCH_MAX) {
+        restoration.attempts++
+        restoration.nextMs = nowMs + WAIT_MS
+        due.push({ topic: topic.name, partition, replicas: [...placed.replicas, ...missing] })
+      }
+    }
+    return due
+  }
+
+  async #reassign(targets: readonly ReplicaTarget[]): Promise<void> {
+    if (targets.length === 0) return
+    const { controller, logger } = this.#options
+    for (const { topic, partition, errorCode, errorMessage } of await replaceReassignments(controller, targets))
+      if (errorCode !== ErrorCode.NONE)
+        logger.warn('could not reassign a partition', { topic, partition, error: errorMessage ?? errorName(errorCode) })
+  }
+}
+
+/** The replicas that a stalled removal can complete with now. Undefined if it is not Lockstep's, or has to wait. */
+function runningTarget(image: MetadataImage, placed: PartitionImage, owner: TopicOwner): number[] | undefined {
+  if (owner === 'unknown' || !isStalled(image, placed)) return undefined
+  const { removingReplicas, isr } = placed
+  const running = reassignmentGoal(placed).filter(id => isRunning(image, id))
+  const removedNodes = removingReplicas.filter(id => !isJavaBroker(image, id))
+  if (removedNodes.length === 0) return undefined
+  if (owner !== 'foreign') {
+    // Kafka brokers are removed by the operator or by a mirror's stop. Without a node, nothing could fail over.
+    if (removedNodes.length < removingReplicas.length) return undefined
+    if (!running.some(id => isLockstepNode(image, id))) return undefined
+  }
+  // A stopped broker may hold the only copy outside the Lockstep nodes.
+  if (!javaReplicas(image, running).some(id => isr.includes(id))) return undefined
+  // A cancellation restarts the copies, so it does not wait for them.
+  if (needsCancellation(placed, running)) return mayCancel(image, placed) ? running : undefined
+  return running.every(id => isr.includes(id)) ? running : undefined
+}
