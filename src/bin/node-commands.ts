@@ -1,4 +1,4 @@
-/** The commands that need a node's code: `server`, `demo` and `kill-switch`. All others are REST clients. */
+/** The commands that need a node's code: `server`, `demo`, `kill-switch` and `repair-reset-markers`. All others are REST clients. */
 import { flushCompileCache } from 'node:module'
 import type { CommandRow } from '../cli/command-row.ts'
 import { DRY_RUN, FORCE } from '../cli/table/options.ts'
@@ -93,5 +93,14 @@ export const RUN_NODES: readonly CommandRow[] = [
       'kill-switch orders --bootstrap-server broker1:9093 --command-config admin.properties',
     ],
     load: async () => (await import('./kill-switch-command.ts')).killSwitch,
+  },
+  {
+    path: 'repair-reset-markers',
+    text: "repair the reset markers of earlier releases, which stop Kafka's log cleaner, in the files of a stopped broker",
+    argument: '<partition-directory...>',
+    completes: ['files'],
+    options: [DRY_RUN],
+    examples: ['repair-reset-markers /var/lib/kafka/orders-0 /var/lib/kafka/orders-1 --dry-run'],
+    load: async () => (await import('./repair-reset-markers-command.ts')).repairResetMarkersCommand,
   },
 ]

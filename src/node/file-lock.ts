@@ -1,14 +1,25 @@
 /** An exclusive lock that the kernel holds on an open file, until the file is closed or the process ends. */
 import { spawnSync } from 'node:child_process'
 
+/** The addon has no build for musl. */
+async function loadAddon(): Promise<typeof import('fs-native-extensions') | undefined> {
+  try {
+    return await import('fs-native-extensions')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ADDON_NOT_FOUND') return undefined
+    throw error
+  }
+}
+
+/** True if `tryLockFile` fails on a file that a Kafka broker has locked. */
+export const seesKafkaLocks = async (): Promise<boolean> => (await loadAddon()) !== undefined
+
 /**
  * Returns false if another descriptor holds the lock, in whichever process or container. On Linux this is an open file
- * description lock, which conflicts with the fcntl lock of a Kafka broker. The addon has no build for musl.
+ * description lock, which conflicts with the fcntl lock of a Kafka broker.
  */
 export async function tryLockFile(descriptor: number): Promise<boolean> {
-  const addon = await import('fs-native-extensions').catch(error => {
-    if (error.code !== 'ADDON_NOT_FOUND') throw error
-  })
+  const addon = await loadAddon()
   return addon ? addon.tryLock(descriptor) : tryLockWithFlock(descriptor)
 }
 

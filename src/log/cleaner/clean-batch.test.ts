@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { hasDeleteHorizon, readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
 import { recordsOf } from '../../protocol/batches/records-of.ts'
+import { buildResetMarker } from '../../protocol/batches/reset-marker.ts'
 import { type CleaningRules, cleanBatch } from './clean-batch.ts'
 
 const record = (offsetDelta: number, key: string | null, value: string | null) => ({
@@ -57,4 +58,18 @@ test('a batch that loses all records stays where its end or its producer’s seq
   deepStrictEqual([kept.records, kept.header?.baseSequence, kept.header?.lastOffset], [[], 4, 10])
   strictEqual(clean(input, { ...superseded, lastRecords: new Map([[7n, { lastOffset: 11 }]]) }).bytes, undefined)
   deepStrictEqual(clean(input, { ...superseded, firstUncleanableOffset: 11 }).records, [])
+})
+
+test('a reset marker stays as it is until its horizon, and then as an empty batch while it is its producer’s last', () => {
+  const marker = buildResetMarker({ producerId: 7n, offset: 10, timestamp: 5000n, leaderEpoch: 0 })
+  const header = readBatchHeader(marker, 0)
+  const cleanAt = (nowMs: number, more: Partial<CleaningRules> = {}) =>
+    cleanBatch(marker, header, { ...rules, transactions: { mayDiscard: () => true }, nowMs, ...more }).bytes
+  deepStrictEqual(cleanAt(Date.UTC(2060, 0)), marker)
+  const horizon = Number(header.baseTimestamp)
+  strictEqual(cleanAt(horizon), undefined)
+  const emptied = cleanAt(horizon, { lastRecords: new Map([[7n, { epoch: -1 }]]) })
+  ok(emptied)
+  const { recordCount, producerEpoch } = readBatchHeader(emptied, 0)
+  deepStrictEqual([recordCount, producerEpoch], [0, -1])
 })
