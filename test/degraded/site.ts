@@ -43,6 +43,7 @@ export interface Site {
   readonly there: TopicSide
   /** Drops the traffic of the connections that `from` opens to `to`. The test's own clients are not affected. */
   readonly cut: (from: Sender, to: Receiver) => void
+  readonly healPaths: () => void
   /** Restores all paths, and starts every process that is not running. */
   readonly heal: () => Promise<void>
   readonly close: () => Promise<void>
@@ -171,6 +172,7 @@ async function start(opened: Opened): Promise<Site> {
     here,
     there: sideOf(source.node(1)),
     cut: (from, to) => paths.cut(String(from), portsOf(to)),
+    healPaths: () => paths.heal(),
     async heal() {
       paths.heal()
       const processes = [...cluster.nodes, ...source.nodes, first, second, sourceNode]
