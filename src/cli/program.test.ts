@@ -78,6 +78,8 @@ test('link list prints a table for people, and the same facts as JSON and YAML',
     source_cluster: 'source-cluster',
     state: 'ACTIVE',
     error: 'NO_ERROR',
+    health: 'HEALTHY',
+    health_reasons: [],
   }
   deepStrictEqual(JSON.parse((await lockstep(engine, ['link', 'list', '-o', 'json'])).out), [expected])
   match((await lockstep(engine, ['-o', 'yaml', 'link', 'list'])).out, /^- link_name: west\n {2}link_id: AAAA/)
@@ -109,18 +111,26 @@ test('mirror list and describe show lags per topic and per partition', async () 
 
 test('an ACTIVE mirror that cannot fetch is never shown as healthy', async () => {
   const engine = new FakeEngine()
-  const reason = 'topic \x1b[2J is missing'
-  engine.mirrors = [fakeMirror('orders', { reason }), fakeMirror('payments')]
-  const mirrorProblems = [{ topic: 'orders', status: 'ACTIVE' as const, reason }]
-  engine.links = [{ ...fakeLink('west', ZERO_UUID), troubledMirrors: 3, mirrorProblems }]
-  const warning = 'Warning: Mirror topic "orders" of link "west" is degraded: topic  [2J is missing\n'
-  const more = 'Warning: Link "west" has errors in 2 more mirror topics. Run: lockstep mirror list --link west\n'
+  const message = 'topic \x1b[2J is missing'
+  const cause = { code: 'PARTITION_BLOCKED', level: 'UNHEALTHY', message } as const
+  const health = { level: cause.level, reasons: [{ ...cause, partitions: [1] }] }
+  engine.mirrors = [fakeMirror('orders', { reason: message, health }), fakeMirror('payments')]
+  const reasons = [{ ...cause, mirrorCount: 3, mirrors: [{ topic: 'orders', message }] }]
+  engine.links = [{ ...fakeLink('west', ZERO_UUID), health: { level: cause.level, reasons, mirrorCounts: [] } }]
+  const warning = 'Warning: Mirror topic "orders" of link "west" is unhealthy: topic  [2J is missing\n'
+  const more = 'Warning: PARTITION_BLOCKED affects 2 more mirror topics. Run: lockstep mirror list --link west\n'
   const run = (command: string) => lockstep(engine, command.split(' '))
   for (const command of ['mirror list', 'mirror describe orders --link west'])
     strictEqual((await run(command)).err, warning)
   for (const command of ['link list', 'link describe west']) strictEqual((await run(command)).err, warning + more)
   strictEqual((await run('link list -o json')).err, '')
-  match((await run('top --once')).out, /orders +2 +DEGRADED .*\npayments +2 +ACTIVE /)
+  match((await run('top --once')).out, /orders +2 +UNHEALTHY .*\npayments +2 +ACTIVE /)
+  match((await run('top --once --partitions')).out, /orders +0 +ACTIVE .*orders +1 +UNHEALTHY /s)
+  match(
+    (await run('mirror describe orders --link west')).out,
+    /Health +UNHEALTHY\nPARTITION_BLOCKED +partition 1: topic/,
+  )
+  strictEqual(JSON.parse((await run('mirror list -o json')).out)[0].health_reasons[0].code, 'PARTITION_BLOCKED')
 })
 
 test('mirror create names the topic and passes overrides', async () => {

@@ -51,7 +51,12 @@ function factsOf(event: LinkEngineEvent, painted: (text: string) => string): str
       const before = event.previous_status === null ? '' : `${painted(event.previous_status)} → `
       const change = event.previous_status === event.mirror_status ? '' : before
       const status = event.mirror_status === null ? 'no longer a mirror' : painted(event.mirror_status)
-      return [of(event.mirror_topic_name), change + status, event.event ?? '', event.reason ?? '']
+      return [
+        of(event.mirror_topic_name),
+        change + status,
+        painted(event.health ?? event.event ?? ''),
+        event.reason ?? '',
+      ]
     }
     case 'task':
       return [

@@ -88,6 +88,7 @@ const dataOf = (rows: readonly TopRow[], sort: Sort) =>
     mirror_topic_name: row.topic,
     ...(row.partition === undefined ? { num_partitions: row.partitions } : { partition: row.partition }),
     mirror_status: row.status,
+    ...(row.health === undefined ? {} : { health: row.health }),
     lag: row.lag,
     lag_ms: row.lagMs,
     records_per_second: row.recordsPerSecond,

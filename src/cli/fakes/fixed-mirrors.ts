@@ -32,6 +32,8 @@ const mirror = (topic: string, change: object = {}) => ({
   lag_ms: 8638,
   catch_up: { state: 'CATCHING_UP', lag: 1234, peak_lag: 5000, percent: 75, remaining_ms: 200_000 },
   reason: null,
+  health: 'HEALTHY',
+  health_reasons: [],
   held: false,
   stop_points: [],
   ...change,
@@ -46,6 +48,15 @@ const failed = mirror('payments', {
   lag_ms: null,
   catch_up: null,
   reason: 'the source topic was deleted and created again',
+  health: 'UNHEALTHY',
+  health_reasons: [
+    {
+      code: 'MIRROR_FAILED',
+      health: 'UNHEALTHY',
+      message: 'the source topic was deleted and created again',
+      partitions: [],
+    },
+  ],
   mirror_state_transition_errors: [
     { error_code: 'OPEN_TRANSACTION', error_message: 'transaction "billing-7" is open since offset 12', since_ms: 0 },
   ],

@@ -2,7 +2,7 @@
 import { catchUpText } from '../../rest/schemas/catch-up-text.ts'
 import { cutText, displayWidth, padEnd, padStart } from '../text-width.ts'
 import { byteText, counted, grouped, timeText } from '../words.ts'
-import { sortedRows, type TopRow } from './top-rows.ts'
+import { shownStatus, sortedRows, type TopRow } from './top-rows.ts'
 import { KEYS, type TopView } from './top-view.ts'
 
 export interface Picture {
@@ -47,7 +47,7 @@ const TOPIC: TopColumn = { heading: 'TOPIC', text: row => row.topic, isText: tru
 const PARTITION: TopColumn = { heading: 'PART', text: row => String(row.partition ?? ''), dispensable: 0 }
 const PARTITIONS: TopColumn = { heading: 'PARTS', text: row => String(row.partitions), dispensable: 3 }
 const FIGURES: readonly TopColumn[] = [
-  { heading: 'STATUS', text: row => (row.isDegraded ? 'DEGRADED' : row.status), isText: true, dispensable: 0 },
+  { heading: 'STATUS', text: shownStatus, isText: true, dispensable: 0 },
   { heading: 'LAG', text: row => (row.lag === null ? '?' : grouped(row.lag)), dispensable: 0 },
   { heading: 'TIME', text: row => (row.lagMs === null ? '?' : timeText(row.lagMs)), dispensable: 2 },
   { heading: 'RECORDS/S', text: row => rateText(row.recordsPerSecond, grouped), dispensable: 4 },

@@ -1,7 +1,7 @@
 /** The rows of `lockstep top`: lags of mirrors, and rates between two samples. Pure; called by the command. */
 
+import { lagOf, mirrorHealthOf, partitionHealth } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
-import { isDegraded } from '../commands/mirror-warnings.ts'
 
 /** What a node said at a moment; `timeMs` is of a clock that only goes forward. */
 export interface Sample {
@@ -16,7 +16,8 @@ export interface TopRow {
   readonly partition: number | undefined
   readonly partitions: number
   readonly status: string
-  readonly isDegraded?: boolean
+  /** Undefined if the link coordinator runs an earlier release. */
+  readonly health?: string | undefined
   /** In records, of all partitions together; null = not known. */
   readonly lag: number | null
   readonly lagMs: number | null
@@ -26,6 +27,10 @@ export interface TopRow {
   /** Only in the row of a whole topic. */
   readonly catchUp?: MirrorData['catch_up']
 }
+
+/** An active mirror that is not healthy shows its health instead. */
+export const shownStatus = ({ status, health = 'HEALTHY' }: TopRow): string =>
+  status === 'ACTIVE' && health !== 'HEALTHY' ? health : status
 
 export const SORTS = ['lag', 'time', 'rate', 'name', 'status'] as const
 export type Sort = (typeof SORTS)[number]
@@ -61,7 +66,7 @@ function partRow(
     partition: part.partition,
     partitions: 1,
     status: part.partition_state === 'FAILED' ? 'FAILED' : mirror.mirror_status,
-    isDegraded: part.partition_state !== 'FAILED' && isDegraded({ ...mirror, reason: part.reason }),
+    health: partitionHealth(mirror, part.partition),
     lag: part.lag,
     lagMs: part.lag_ms,
     recordsPerSecond: rate(part.log_end_offset, old?.log_end_offset),
@@ -78,8 +83,8 @@ function wholeRow(mirror: MirrorData, parts: readonly TopRow[]): TopRow {
     partition: undefined,
     partitions: mirror.num_partitions,
     status: mirror.mirror_status,
-    isDegraded: isDegraded(mirror),
-    lag: sum(parts.map(part => part.lag)),
+    health: mirrorHealthOf(mirror).health,
+    lag: lagOf(mirror),
     lagMs: mirror.lag_ms,
     catchUp: mirror.catch_up,
     recordsPerSecond: sum(parts.map(part => part.recordsPerSecond)),
@@ -99,7 +104,7 @@ export function sortedRows(rows: readonly TopRow[], sort: Sort, reversed: boolea
     time: descending(row => row.lagMs),
     rate: descending(row => row.bytesPerSecond ?? 0),
     name: byName,
-    status: (a, b) => textOrder(a.status, b.status),
+    status: (a, b) => textOrder(shownStatus(a), shownStatus(b)),
   }
   const sorted = rows.toSorted((a, b) => order[sort](a, b) || byName(a, b))
   return reversed ? sorted.reverse() : sorted

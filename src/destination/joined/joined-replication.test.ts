@@ -12,7 +12,9 @@ function brokersEnd(isr: number[], ends: Record<number, number>, highWatermark: 
   const placed = topicByName(image, 'orders')?.partitions[0]
   ok(placed)
   const followerEnds = new Map(Object.entries(ends).map(([id, end]) => [Number(id), end]))
-  const replicas = { lookup: () => ({ assignment: { ...placed, isr }, followerEnds, highWatermark }) }
+  const replicas = {
+    lookup: () => ({ assignment: { ...placed, isr }, followerEnds, highWatermark, commitBlocker: undefined }),
+  }
   return joinedReplication({ image: () => image, replicas, staleReason: () => undefined }).brokersEnd(ZERO_UUID, 0)
 }
 

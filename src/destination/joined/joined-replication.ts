@@ -5,8 +5,9 @@ import { isActiveBroker, isJavaBroker, isLockstepNode } from '../../metadata/loc
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
+import { stateTopicName } from '../state-topic.ts'
 
-type LedPartition = Pick<Partition, 'assignment' | 'followerEnds' | 'highWatermark'>
+type LedPartition = Pick<Partition, 'assignment' | 'followerEnds' | 'highWatermark' | 'commitBlocker'>
 
 export interface JoinedReplicationOptions {
   readonly image: () => MetadataImage
@@ -15,17 +16,23 @@ export interface JoinedReplicationOptions {
 }
 
 export function joinedReplication({ image, replicas, staleReason }: JoinedReplicationOptions): Replication {
+  const led = (topicId: Uuid | undefined, partition: number): LedPartition | undefined => {
+    try {
+      return topicId && replicas.lookup(topicId, partition)
+    } catch (error) {
+      if (error instanceof PartitionUnavailable) return undefined
+      throw error
+    }
+  }
   return {
     staleReason,
     replicasOf: (topicId, partition) => replicasOf(image(), topicId, partition),
     brokersEnd(topicId, partition) {
-      try {
-        return brokersEnd(image(), replicas.lookup(topicId, partition))
-      } catch (error) {
-        if (error instanceof PartitionUnavailable) return undefined
-        throw error
-      }
+      const found = led(topicId, partition)
+      return found && brokersEnd(image(), found)
     },
+    commitBlocker: (topicId, partition) => led(topicId, partition)?.commitBlocker,
+    stateBlocker: () => led(image().topicIds.get(stateTopicName), 0)?.commitBlocker,
   }
 }
 

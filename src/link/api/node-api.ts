@@ -17,10 +17,12 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly topicId: Uuid
   /** For so long its source has not answered. */
   readonly silentMs: number | null
-  /** Set if `reason` is a gap audit or an ISR below min.insync.replicas. Older nodes omit it, like the next. */
+  /** Set if `reason` is a gap audit or an ISR below min.insync.replicas. Older nodes omit it, like the following. */
   readonly reasonKind?: 'audit' | 'min-isr' | undefined
   /** The age of the oldest mirrored record that no Kafka broker has. */
   readonly unreplicatedMs?: number | undefined
+  /** Why the high watermark cannot advance. */
+  readonly commitBlocker?: string | undefined
 }
 
 /** A hold of one mirror's fetching: by its id it is released, and no other. */

@@ -110,10 +110,11 @@ export class MirrorTopic {
   #grow({ startOffsets }: MirrorRecord): void {
     for (let partition = this.#partitions.length; partition < startOffsets.length; partition++) {
       const { replication } = this.#o.destination
-      const figures = new PartitionFigures(
-        partition,
-        replication && (() => replication.brokersEnd(this.topicId, partition)),
-      )
+      const brokers = replication && {
+        end: () => replication.brokersEnd(this.topicId, partition),
+        commitBlocker: () => replication.commitBlocker(this.topicId, partition),
+      }
+      const figures = new PartitionFigures(partition, brokers)
       const pipeline = this.#pipeline(figures, startOffsets[partition] ?? 0)
       this.#figures.push(figures)
       this.#partitions.push({ pipeline, watch: this.#watch(figures, pipeline) })

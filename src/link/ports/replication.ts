@@ -24,4 +24,8 @@ export interface Replication {
   replicasOf(topicId: Uuid, partition: number): PartitionReplicas | undefined
   /** The offset up to which a Kafka broker is known to have the log. Undefined if unknown, or if this node does not lead. */
   brokersEnd(topicId: Uuid, partition: number): number | undefined
+  /** Why the high watermark of a partition that this node leads cannot advance, with the remedy. */
+  commitBlocker(topicId: Uuid, partition: number): string | undefined
+  /** The same for the link state, if this node leads it. */
+  stateBlocker(): string | undefined
 }

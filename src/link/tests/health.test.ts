@@ -14,6 +14,8 @@ interface Brokers {
   /** The brokers have stopped fetching at this offset. Null: they have never fetched. */
   stuckAt?: number | null | undefined
   stale?: string
+  blocker?: string | undefined
+  stateBlocker?: string
 }
 
 async function mirroring(configs: Record<string, string> = {}) {
@@ -22,6 +24,8 @@ async function mirroring(configs: Record<string, string> = {}) {
   const faults: { growth?: string | undefined } = {}
   const replication: Replication = {
     staleReason: () => brokers.stale,
+    commitBlocker: () => brokers.blocker,
+    stateBlocker: () => brokers.stateBlocker,
     replicasOf: () => ({
       leader: brokers.leader,
       nodes: [101, 102],
@@ -135,6 +139,22 @@ test('records that no Kafka broker has fetched are lag, and the brokers and the 
   await world.engine.stop()
 })
 
+test('brokers that stay in the ISR without fetching make the mirror unhealthy', async () => {
+  const { world, brokers, produce, health, mirror, advance } = await mirroring()
+  Object.assign(brokers, { stuckAt: 100, blocker: 'no Kafka broker is replicating orders-0' })
+  await produce(1000)
+  await advance(12_000)
+  deepEqual([health(), mirror().reason, mirror().lagMax], [['UNHEALTHY', 'NOT_REPLICATED'], brokers.blocker, 1000])
+  await world.engine.stop()
+})
+
+test('a mirror that is in sync is degraded while its failover could not be recorded', async () => {
+  const { world, brokers, health } = await mirroring()
+  brokers.stateBlocker = 'no Kafka broker is replicating __lockstep_state-0'
+  deepEqual(health(), ['DEGRADED', 'LINK_STATE_BLOCKED'])
+  await world.engine.stop()
+})
+
 test('if no Kafka broker has fetched from this leader, the lag is unknown and its time grows', async () => {
   const { world, brokers, produce, mirror, link, advance } = await mirroring()
   Object.assign(brokers, { inSync: [], stuckAt: null })
@@ -164,7 +184,7 @@ test('a partition without a leader, or led by a Kafka broker, is unhealthy and h
   const { world, brokers, health, message, mirror } = await mirroring()
   brokers.leader = { id: 2, kind: 'kafka' }
   deepEqual([health(), mirror().lagMax], [['UNHEALTHY', 'LED_BY_KAFKA'], null])
-  match(message(), /^Kafka broker 2 leads .* Check node 101 or 102 /)
+  match(message(), /^Kafka broker 2 is the leader.* Check node 101 or 102 /)
   brokers.leader = undefined
   deepEqual([health(), mirror().lagMax], [['UNHEALTHY', 'WITHOUT_LEADER'], null])
   await world.engine.stop()

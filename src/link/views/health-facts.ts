@@ -25,6 +25,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     activity: activityOf(record, runtime),
     partitions,
     staleReason: context.destination.replication?.staleReason(),
+    stateBlocker: context.destination.replication?.stateBlocker(),
     isCoordinator: context.coordinates(),
     failure: record.state === 'FAILED' ? (record.reason ?? record.failures[0]?.reason ?? 'unknown error') : undefined,
     transition: isPending ? `the mirror is ${record.state}${waiting === null ? '' : `: ${waiting}`}` : undefined,

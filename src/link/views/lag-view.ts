@@ -5,7 +5,7 @@
 import type { MirrorLagView } from '../api/engine-api.ts'
 import type { PartitionReport } from '../api/node-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
-import { PartitionFigures, type PartitionProgress } from '../mirror/partition/partition-figures.ts'
+import { PartitionFigures } from '../mirror/partition/partition-figures.ts'
 import type { PartitionReplicas } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
@@ -20,7 +20,7 @@ export interface Live {
   /** What runs of it on this node. */
   readonly topic: MirrorTopic | undefined
   /** Index = partition. */
-  readonly partitions: readonly (PartitionFacts & { readonly report: PartitionProgress | undefined })[]
+  readonly partitions: readonly PartitionFacts[]
 }
 
 export type LagParts = Pick<OperationContext, 'nodes' | 'destination' | 'clock' | 'runtime'>
@@ -86,8 +86,15 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
     const isLedHere = context.destination.leads(record.topicId, partition)
     const report = reportOf(context, record, figures)
     if (!report) return { ...unknownLag(record, partition), state, reason: failure?.reason ?? null, isLedHere }
-    const { topicId: _id, silentMs: _silent, reasonKind: _kind, unreplicatedMs: _waited, ...shown } = report
-    return { ...shown, state, reason: failure?.reason ?? report.reason, isLedHere }
+    const {
+      topicId: _id,
+      silentMs: _silent,
+      reasonKind: _kind,
+      unreplicatedMs: _waited,
+      commitBlocker,
+      ...shown
+    } = report
+    return { ...shown, state, reason: failure?.reason ?? report.reason ?? commitBlocker ?? null, isLedHere }
   })
 }
 

@@ -34,6 +34,12 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
       const mirrors = reason.mirrors.length < MIRRORS_MAX ? [...reason.mirrors, { topic, message }] : reason.mirrors
       found.set(code, { ...reason, mirrors, mirrorCount: reason.mirrorCount + 1 })
     }
+  // The failed probe and the failed fetches are one outage.
+  const [probe, fetches] = [found.get('LINK_ERROR'), found.get('SOURCE_UNAVAILABLE')]
+  if (probe && fetches) {
+    found.delete('LINK_ERROR')
+    found.set('SOURCE_UNAVAILABLE', { ...fetches, message: probe.message })
+  }
   const reasons = [...found.values()].sort(bySeverity)
   const byLevel = Map.groupBy(link.mirrors, ({ health }) => health.level)
   return {

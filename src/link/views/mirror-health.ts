@@ -1,7 +1,7 @@
 /** Decides the health of a mirror. Pure. REST, the CLI, the web UI, events, metrics and dry runs all show its result. */
 import { listed } from '../api/errors.ts'
 import { type HealthCode, type HealthReason, healthCodes, type MirrorHealth } from '../api/health-api.ts'
-import type { PartitionReport } from '../api/node-api.ts'
+import type { PartitionProgress } from '../mirror/partition/partition-figures.ts'
 import type { BrokerReplica, PartitionReplicas } from '../ports/index.ts'
 
 /** A mirror that keeps up with live traffic stays far below these, so its health does not flap. */
@@ -12,9 +12,7 @@ export interface PartitionFacts {
   /** Undefined on a standalone node. */
   readonly replicas: PartitionReplicas | undefined
   /** From the current leader. Undefined if it has not reported. */
-  readonly report:
-    | Pick<PartitionReport, 'lag' | 'lagMs' | 'behindMs' | 'unreplicatedMs' | 'reason' | 'reasonKind' | 'silentMs'>
-    | undefined
+  readonly report: PartitionProgress | undefined
   /** Why the last request to the leading node failed. */
   readonly leaderError: string | undefined
 }
@@ -28,6 +26,8 @@ export interface MirrorFacts {
   readonly staleReason?: string | undefined
   /** Only the link coordinator runs the tasks and receives the reports of other nodes. */
   readonly isCoordinator: boolean
+  /** Why the link state cannot be written. */
+  readonly stateBlocker?: string | undefined
   /** Why the mirror has failed. */
   readonly failure?: string | undefined
   /** The pending state, and what it waits for. */
@@ -78,6 +78,8 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
   if (facts.failure !== undefined) yield ['MIRROR_FAILED', facts.failure]
   if (facts.transition !== undefined) yield ['IN_TRANSITION', facts.transition]
   if (facts.tombstoneRisk !== undefined) yield ['TOMBSTONES_AT_RISK', facts.tombstoneRisk]
+  if (facts.stateBlocker !== undefined)
+    yield ['LINK_STATE_BLOCKED', `mirror actions cannot be recorded: ${facts.stateBlocker}`]
   if (!facts.isCoordinator)
     yield [
       'NO_COORDINATOR',
@@ -104,7 +106,7 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
     const ids = [...replicas.nodes, ...replicas.brokers.map(({ id }) => id)]
     return yield [
       'WITHOUT_LEADER',
-      `the partition has no leader, so it can be neither read nor mirrored. Start the replica that was last in sync, among ${listed(ids.map(String))}`,
+      `no replica is the leader, so records can be neither read nor mirrored. Start the replica that was last in sync, among ${listed(ids.map(String))}`,
     ]
   }
   // A handover moves leaders and replicas on purpose.
@@ -115,10 +117,10 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
     const remedy =
       replicas.nodes.length > 0
         ? `Check ${named('node', replicas.nodes, 'or')} with "lockstep node list"`
-        : 'Move it back to a node with "lockstep mirror move"'
+        : 'Move the topic back to a node with "lockstep mirror move"'
     return yield [
       'LED_BY_KAFKA',
-      `Kafka broker ${replicas.leader.id} leads the partition, so it is not mirrored. ${remedy}`,
+      `Kafka broker ${replicas.leader.id} is the leader, so no records are mirrored. ${remedy}`,
     ]
   }
   yield* progressFindings(mirror, partition)
@@ -163,7 +165,7 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
     else if (mirror.isCoordinator) yield ['LAG_UNKNOWN', `the lag is unknown, because ${leader} has not reported it`]
     return
   }
-  const { lag, lagMs, behindMs, unreplicatedMs = 0, reason, reasonKind, silentMs } = report
+  const { lag, lagMs, behindMs, unreplicatedMs = 0, commitBlocker, reason, reasonKind, silentMs } = report
   if (reason !== null) {
     if (reasonKind === 'audit') yield ['AUDITING', reason]
     else if (reasonKind === 'min-isr') yield ['UNDER_MIN_ISR', reason]
@@ -171,22 +173,25 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
     else yield ['PARTITION_BLOCKED', reason]
   }
   const inSync = replicas?.brokers.filter(({ isInSync }) => isInSync).map(({ id }) => id)
+  if (inSync?.length === 0) return
+  // The leader keeps the last Kafka brokers in the ISR, so the metadata does not show that they have stopped fetching.
+  if (commitBlocker !== undefined && reasonKind !== 'min-isr') return yield ['NOT_REPLICATED', commitBlocker]
   // The lag is then an effect, and its remedies would mislead.
-  if (reason !== null || mirror.linkOutage || inSync?.length === 0) return
+  if (reason !== null || mirror.linkOutage) return
   if (inSync && unreplicatedMs >= UNREPLICATED_MS)
     yield [
       'BROKERS_BEHIND',
-      `no Kafka broker has the records that ${leader} mirrored ${duration(unreplicatedMs)} ago. ${checkReplication(inSync, replicas?.leader)}`,
+      `no Kafka broker has the records that ${leader} mirrored ${duration(unreplicatedMs)} ago. Check the load of ${named('broker', inSync)}, replication throttles, and the network path to ${leader}`,
     ]
   else if (lag === null)
     yield ['LAG_UNKNOWN', `the lag is unknown, because ${leader} has not fetched from the source yet`]
   else if (lagMs === null)
     yield [
       'NOT_CAUGHT_UP',
-      `the partition is ${counted(lag, 'record')} behind, and has not caught up ${behindMs ? `in ${duration(behindMs)}` : 'yet'}. ${lagRemedy}`,
+      `the mirror is ${counted(lag, 'record')} behind, and has not caught up ${behindMs ? `in ${duration(behindMs)}` : 'yet'}. ${lagRemedy}`,
     ]
   else if (lagMs >= LAGGING_MS)
-    yield ['LAGGING', `the partition is ${counted(lag, 'record')} and ${duration(lagMs)} behind. ${lagRemedy}`]
+    yield ['LAGGING', `the mirror is ${counted(lag, 'record')} and ${duration(lagMs)} behind. ${lagRemedy}`]
 }
 
 const lagRemedy = 'If the lag does not shrink, check bandwidth, throttles and source quotas'

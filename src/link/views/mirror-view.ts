@@ -178,6 +178,7 @@ function statusOf(record: MirrorRecord, { runtime, partitions }: Live): MirrorSt
 const advisories: ReadonlySet<HealthCode> = new Set([
   'NO_COORDINATOR',
   'LAG_UNKNOWN',
+  'LINK_STATE_BLOCKED',
   'BROKER_OUT_OF_SYNC',
   'TOMBSTONES_AT_RISK',
   'TASK_FAILING',

@@ -1,4 +1,5 @@
 /** The warnings and group offset ages of an action. Both its dry run and its result show them. */
+import { healthWords } from '../../rest/schemas/health-text.ts'
 import { Notice } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
 import { counted, durationText } from '../text/figures.ts'
@@ -8,7 +9,7 @@ const WARNINGS_SHOWN = 3
 const GROUPS_SHOWN = 100
 
 export function Findings({ rows }: { readonly rows: readonly AlterRow[] }) {
-  const notices = [...new Set(rows.flatMap(row => row.warnings))].map(warning => (
+  const notices = [...healthWarnings(rows), ...new Set(rows.flatMap(row => row.warnings))].map(warning => (
     <Notice key={warning} tone="warn">
       {warning}
     </Notice>
@@ -25,6 +26,20 @@ export function Findings({ rows }: { readonly rows: readonly AlterRow[] }) {
       <GroupAges rows={rows} />
     </>
   )
+}
+
+/** One sentence per cause, about the first mirror that has it. */
+function healthWarnings(rows: readonly AlterRow[]): string[] {
+  const found = rows.flatMap(row =>
+    (row.health_reasons ?? []).map(reason => ({ ...reason, topic: row.mirror_topic_name })),
+  )
+  return found
+    .filter((reason, index) => found.findIndex(({ code }) => code === reason.code) === index)
+    .map(({ topic, code, health, message }) => {
+      const others = found.filter(each => each.code === code).length - 1
+      const subject = others > 0 ? `"${topic}" and ${counted(others, 'other mirror')} are` : `"${topic}" is`
+      return `${subject} ${healthWords(health)}: ${message}`
+    })
 }
 
 function GroupAges({ rows }: { readonly rows: readonly AlterRow[] }) {

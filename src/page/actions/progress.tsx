@@ -1,10 +1,10 @@
 /** What becomes of each topic after a verb was accepted, until all are where the verb leads; what was refused, in place. */
 
 import { hasCompleted } from '../../core/mirror-actions.ts'
+import { lagOf } from '../../rest/schemas/health-text.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
 import { call } from '../api/api-client.ts'
 import { linkPath, mirrorPath } from '../api/paths.ts'
-import { lagOf } from '../live/mirror-rows.ts'
 import { useLoaded } from '../parts/loaded.ts'
 import { Failure } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'

@@ -1,5 +1,7 @@
 /** The mirrors of one link as a table shows them, kept up to date by events: thousands of them are not asked for again because one has changed. */
 import { effect, signal } from '@preact/signals'
+import type { HealthReason } from '../../rest/schemas/health.ts'
+import { lagOf, mirrorHealthOf } from '../../rest/schemas/health-text.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
 import { call } from '../api/api-client.ts'
 import type { HeardEvent } from '../api/event-feed.ts'
@@ -11,7 +13,8 @@ export interface MirrorRow {
   readonly source: string
   readonly status: string
   readonly reason: string | null
-  readonly hasStranded: boolean
+  /** The worst first. */
+  readonly healthReasons: readonly HealthReason[]
   readonly partitions: number
   readonly lag: number | null
   readonly lagMs: number | null
@@ -26,7 +29,7 @@ export function rowOf(mirror: MirrorData): MirrorRow {
     source: mirror.source_topic_name,
     status: mirror.mirror_status,
     reason: mirror.reason,
-    hasStranded: Boolean(mirror.stranded?.records),
+    healthReasons: mirrorHealthOf(mirror).reasons,
     partitions: mirror.num_partitions,
     lag: lagOf(mirror),
     lagMs: mirror.lag_ms,
@@ -34,16 +37,6 @@ export function rowOf(mirror: MirrorData): MirrorRow {
     sinceMs: mirror.state_time_ms,
     actions: mirror.allowed_actions,
   }
-}
-
-/** Records behind in all partitions; null where one is not known. */
-export function lagOf({ mirror_lags: lags }: Pick<MirrorData, 'mirror_lags'>): number | null {
-  let sum = 0
-  for (const { lag } of lags) {
-    if (lag === null) return null
-    sum += lag
-  }
-  return sum
 }
 
 /** undefined = being asked for. */
@@ -111,7 +104,9 @@ export function followMirrors(link: string, failed: (error: unknown) => void): (
   let troubled: string | undefined
   const stopCounting = effect(() => {
     const found = links.value?.find(each => each.link_name === link)
-    const count = found && `${found.troubled_mirror_count} ${found.stranded_mirror_count}`
+    const count =
+      found &&
+      [found.troubled_mirror_count, ...(found.health_reasons ?? []).map(each => each.code + each.mirror_count)].join()
     if (count === troubled) return
     isAll ||= troubled !== undefined
     troubled = count

@@ -18,56 +18,51 @@ const failing = (name: string) => ({
   errors: [{ error_code: 'INTERNAL_ERROR', error_message: 'no' }],
 })
 
+const reason = (code: string, health: string, topics: readonly string[], message = 'why') => ({
+  ...{ code, health, message, mirror_count: topics.length },
+  mirrors: topics.map(topic => ({ mirror_topic_name: topic, message })),
+})
+
 test('a link with an error is one thing, whatever it holds up', () => {
   const down = link({
     ...{ link_state: 'UNAVAILABLE', link_error: 'TIMEOUT_ERROR', link_error_message: 'no answer' },
-    mirror_status_counts: [
-      { mirror_status: 'SOURCE_UNAVAILABLE', count: 6 },
-      { mirror_status: 'STOPPED', count: 2 },
-    ],
-    troubled_mirror_count: 1,
+    health_reasons: [reason('SOURCE_UNAVAILABLE', 'UNHEALTHY', ['a', 'b'], 'no answer')],
     tasks: [failing('AclSync'), failing('PartitionSync')],
   })
   const problems = problemsOf([down], [])
   equal(problems.length, 1)
-  match(problems[0]?.detail ?? '', /^TIMEOUT_ERROR: no answer\. This affects 7 mirrors and 2 tasks\.$/)
+  match(problems[0]?.detail ?? '', /^TIMEOUT_ERROR: no answer\. This affects 2 mirrors and 2 tasks\.$/)
 })
 
-test('what has failed comes before what is only in trouble, and what was stopped or paused is no problem', () => {
-  const found = link({
-    mirror_status_counts: [
-      { mirror_status: 'PAUSED', count: 1 },
-      { mirror_status: 'FAILED', count: 3 },
-      { mirror_status: 'PENDING_MIRROR', count: 2 },
-    ],
-    troubled_mirror_count: 1,
-    tasks: [failing('AclSync')],
-  })
+test('each reason of the node is a problem, the worst first, even one that this web UI does not know', () => {
+  const west = link({ health_reasons: [reason('TASK_FAILING', 'DEGRADED', []), reason('NEW_CAUSE', 'UNKNOWN', ['a'])] })
+  const east = link({ link_name: 'east', health_reasons: [reason('MIRROR_FAILED', 'UNHEALTHY', ['a', 'b', 'c'])] })
   deepEqual(
-    problemsOf([found], []).map(({ tone, title }) => [tone, title]),
+    problemsOf([west, east], []).map(({ tone, title }) => [tone, title]),
     [
-      ['bad', 'Link "west": 3 mirrors failed'],
-      ['warn', 'Link "west": 2 mirrors being reversed'],
-      ['warn', 'Link "west": 1 mirror degraded'],
-      ['warn', 'Link "west": task AclSync has 1 error'],
+      ['bad', 'Link "east": 3 mirrors failed'],
+      ['warn', 'Link "west": task failing'],
+      ['warn', 'Link "west": 1 mirror new cause'],
     ],
   )
-  deepEqual(problemsOf([link({})], []), [])
+  deepEqual(problemsOf([link({ health_reasons: [] })], []), [])
 })
 
-test('an active link is not green while a mirror or task has an error', () => {
-  deepEqual(linkStatus(link({})), { value: 'ACTIVE', text: 'active' })
-  deepEqual(linkStatus(link({ mirror_status_counts: [{ mirror_status: 'FAILED', count: 2 }] })), {
-    value: 'FAILED',
-    text: 'active, 2 mirrors failed',
-  })
-  for (const change of [
-    { troubled_mirror_count: 1 },
-    { tasks: [failing('AclSync')] },
-    { link_error: 'TIMEOUT_ERROR' },
-    { mirror_status_counts: [{ mirror_status: 'SOURCE_UNAVAILABLE', count: 1 }] },
-  ])
+test('an active link is green only if it is healthy', () => {
+  const badge = (...of: Parameters<typeof reason>) => linkStatus(link({ health_reasons: [reason(...of)] }))
+  deepEqual(linkStatus(link({ health_reasons: [] })), { value: 'ACTIVE', text: 'active' })
+  deepEqual(badge('MIRROR_FAILED', 'UNHEALTHY', ['a', 'b']), { value: 'FAILED', text: 'active, 2 mirrors failed' })
+  deepEqual(badge('NOT_REPLICATED', 'UNHEALTHY', ['a']), { value: 'FAILED', text: 'active, unhealthy' })
+  deepEqual(badge('STALE_METADATA', 'UNKNOWN', ['a']), { value: 'WARNING', text: 'active, health unknown' })
+  deepEqual(badge('TASK_FAILING', 'DEGRADED', []), { value: 'WARNING', text: 'active, degraded' })
+})
+
+test('the errors that a coordinator of an earlier release reports stay visible', () => {
+  const mirror_problems = [{ mirror_topic_name: 'orders', mirror_status: 'ACTIVE', reason: 'the topic is missing' }]
+  for (const change of [{ mirror_problems }, { link_error: 'TIMEOUT_ERROR', link_error_message: 'no answer' }]) {
     deepEqual(linkStatus(link(change)), { value: 'WARNING', text: 'active, degraded' })
+    equal(problemsOf([link(change)], []).length, 1)
+  }
 })
 
 test('links share a cluster by its id, or by address until they have connected', () => {

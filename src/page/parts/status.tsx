@@ -1,5 +1,6 @@
 /** A state as a coloured word, never by its colour alone; used for links, mirrors, partitions, tasks and nodes. */
 import { statusWords } from '../text/figures.ts'
+import { healthText, toneOfHealth } from '../text/health.ts'
 
 export type Tone = 'good' | 'warn' | 'bad' | 'calm' | 'busy'
 
@@ -25,6 +26,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   STARTING: 'busy',
   WARNING: 'warn',
   TROUBLED: 'warn',
+  DEGRADED: 'warn',
   IN_USE: 'warn',
   STALE: 'warn',
   CLAMPED: 'warn',
@@ -40,12 +42,17 @@ export function toneOf(status: string): Tone {
 interface StatusProps {
   readonly value: string
   readonly text?: string
-  /** Something keeps it from what its state promises. */
-  readonly isTroubled?: boolean
+  /** The health that its worst reason implies, if it has one. It replaces the colour of the state. */
+  readonly health?: string | undefined
 }
 
-export function Status({ value, text, isTroubled = false }: StatusProps) {
+export function Status({ value, text, health }: StatusProps) {
   const tone = toneOf(value)
-  if (isTroubled && tone === 'good') return <span class="status warn">{text ?? statusWords(value)}, degraded</span>
-  return <span class={`status ${tone}`}>{text ?? statusWords(value)}</span>
+  const words = text ?? statusWords(value)
+  if (health === undefined || tone === 'bad' || tone === 'busy') return <span class={`status ${tone}`}>{words}</span>
+  return (
+    <span class={`status ${toneOfHealth(health)}`}>
+      {words}, {healthText(health)}
+    </span>
+  )
 }

@@ -26,7 +26,7 @@ function textOf(event: HeardEvent): EventText {
       return {
         subject: event.mirror_topic_name,
         href: mirrorHref(event.link_name, event.mirror_topic_name),
-        status: event.mirror_status ?? 'deleted',
+        status: event.health ?? event.mirror_status ?? 'deleted',
         text: reasonOf(event),
       }
     case 'link':
@@ -51,7 +51,8 @@ function textOf(event: HeardEvent): EventText {
 }
 
 /** The reason says what caused a change of state; an incident changes none, and is called by its kind. */
-function reasonOf({ event, reason, mirror_status: now, previous_status: before }: StateEvent): string {
+function reasonOf({ event, reason, mirror_status: now, previous_status: before, health }: StateEvent): string {
+  if (health !== undefined) return reason ?? statusWords(health)
   const isIncident = event !== null && now === before
   return [
     ...(isIncident || reason === null ? [statusWords(event ?? '')] : []),

@@ -7,7 +7,7 @@ import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { RestoreTopics } from '../actions/restore-topics.tsx'
 import { links } from '../live/cluster-state.ts'
 import { type MirrorRow, mirrorRows } from '../live/mirror-rows.ts'
-import { linkHref, mirrorHref, STRANDED, TROUBLED } from '../live/problems.ts'
+import { linkHref, mirrorHref, TROUBLED } from '../live/problems.ts'
 import { Button } from '../parts/button.tsx'
 import { Grid } from '../parts/grid.tsx'
 import { type GridColumn, type GridOrder, inOrder } from '../parts/grid-column.ts'
@@ -33,15 +33,11 @@ const columnsOf = (link: string): readonly GridColumn<MirrorRow>[] => [
   {
     name: 'status',
     head: 'Status',
-    width: '150px',
+    width: '180px',
     sortBy: row => row.status,
     show: row => (
-      <span title={row.reason ?? undefined}>
-        {row.hasStranded ? (
-          <Status value={STRANDED} text="stopped, stranded" />
-        ) : (
-          <Status value={row.status} isTroubled={row.reason !== null} />
-        )}
+      <span title={detailsOf(row)}>
+        <Status value={row.status} health={row.healthReasons[0]?.health} />
       </span>
     ),
   },
@@ -97,13 +93,18 @@ const columnsOf = (link: string): readonly GridColumn<MirrorRow>[] => [
   },
 ]
 
-const detailsOf = ({ catchUp, reason }: MirrorRow): string =>
-  [reason, catchUp && `Catch-up: ${catchUpText(catchUp, durationText)}`].filter(Boolean).join(' · ')
+const detailsOf = ({ catchUp, reason, healthReasons }: MirrorRow): string => {
+  // The progress says more than the reason that the mirror is behind.
+  const cause = healthReasons.find(({ code }) => !(catchUp && (code === 'NOT_CAUGHT_UP' || code === 'LAGGING')))
+  return [cause?.message ?? reason, catchUp && `Catch-up: ${catchUpText(catchUp, durationText)}`]
+    .filter(Boolean)
+    .join(' · ')
+}
 
-const isOf = ({ status, reason, hasStranded }: MirrorRow, wanted: string): boolean =>
+const isOf = ({ status, healthReasons }: MirrorRow, wanted: string): boolean =>
   wanted === TROUBLED
-    ? status === 'ACTIVE' && reason !== null
-    : status === wanted || (wanted === STRANDED && hasStranded)
+    ? status === 'ACTIVE' && healthReasons.length > 0
+    : status === wanted || healthReasons.some(({ code }) => code === wanted)
 
 export function LinkMirrors({ link, status }: { readonly link: string; readonly status: string | undefined }) {
   const text = useSignal('')
@@ -191,7 +192,7 @@ function StatusChoice({ link, status, rows }: ChoiceProps) {
       <option value="">All statuses</option>
       {[...statuses].sort().map(each => (
         <option key={each} value={each}>
-          {each === TROUBLED ? 'active, degraded' : statusWords(each)}
+          {each === TROUBLED ? 'active, not healthy' : statusWords(each)}
         </option>
       ))}
     </select>

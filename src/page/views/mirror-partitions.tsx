@@ -1,5 +1,6 @@
 /** The partitions of a mirror: ends at source and mirror, lag, rate, and where each stopped. Part of the view of a mirror. */
 
+import { partitionHealth } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { type BytesSample, partitionRate } from '../live/partition-rates.ts'
 import { Grid } from '../parts/grid.tsx'
@@ -12,6 +13,7 @@ type Lag = MirrorData['mirror_lags'][number]
 
 interface Row extends Lag {
   readonly rate: number | null
+  readonly health: string | undefined
   readonly stop: MirrorData['stop_points'][number] | undefined
 }
 
@@ -34,7 +36,7 @@ const STATE: GridColumn<Row> = {
   ...{ name: 'state', head: 'State', width: 'minmax(131px, 3fr)' },
   show: row => (
     <span class="cell-name" title={row.reason ?? undefined}>
-      <Status value={row.partition_state} isTroubled={row.reason !== null} /> <span class="muted">{row.reason}</span>
+      <Status value={row.partition_state} health={row.health} /> <span class="muted">{row.reason}</span>
     </span>
   ),
 }
@@ -71,6 +73,7 @@ export function MirrorPartitions({ mirror, samples }: PartitionsProps) {
   const rows = mirror.mirror_lags.map(
     (lag): Row => ({
       ...lag,
+      health: partitionHealth(mirror, lag.partition),
       rate: partitionRate(samples, lag.partition),
       stop: mirror.stop_points.find(({ partition }) => partition === lag.partition),
     }),

@@ -2,12 +2,13 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
+import { lagOf, mirrorHealthOf, reasonText } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { ApiError, call } from '../api/api-client.ts'
 import { mirrorPath } from '../api/paths.ts'
 import { watchEvents } from '../live/cluster-state.ts'
-import { lagOf, rowOf } from '../live/mirror-rows.ts'
+import { rowOf } from '../live/mirror-rows.ts'
 import { type BytesSample, withSample } from '../live/partition-rates.ts'
 import { linkHref } from '../live/problems.ts'
 import { CatchUpBar } from '../parts/catch-up.tsx'
@@ -17,6 +18,7 @@ import { Moment } from '../parts/moment.tsx'
 import { Failure, Nothing, Notice } from '../parts/notice.tsx'
 import { Status, toneOf } from '../parts/status.tsx'
 import { byteText, counted, durationText, shortNumber, statusWords } from '../text/figures.ts'
+import { toneOfHealth } from '../text/health.ts'
 import { throughputText, timeLagText } from '../text/lag.ts'
 import { MirrorExplanation } from './mirror-explanation.tsx'
 import { MirrorHistory } from './mirror-history.tsx'
@@ -92,7 +94,7 @@ export function MirrorView({ link, topic }: { readonly link: string; readonly to
 function Since({ mirror }: { readonly mirror: MirrorData }) {
   return (
     <>
-      <Status value={mirror.mirror_status} isTroubled={mirror.reason !== null} />
+      <Status value={mirror.mirror_status} health={mirrorHealthOf(mirror).reasons[0]?.health} />
       <span class="muted">
         since <Moment ms={mirror.state_time_ms} />
       </span>
@@ -130,20 +132,19 @@ function seenWith(known: Seen | undefined, mirror: MirrorData): Seen {
   return { mirror, samples: withSample(known?.samples ?? [], { timeMs: performance.now(), bytes }) }
 }
 
-function toneOfReason({ mirror_topic_error: error, mirror_status: status }: MirrorData): 'bad' | 'warn' | 'calm' {
-  if (error !== 'NO_ERROR') return 'bad'
-  return toneOf(status) === 'calm' ? 'calm' : 'warn'
-}
-
+/** Stranded records have a section of their own. */
 function Reasons({ mirror }: { readonly mirror: MirrorData }) {
+  const reasons = mirrorHealthOf(mirror).reasons.filter(({ code }) => code !== 'STRANDED_RECORDS')
+  const { reason, mirror_topic_error: error } = mirror
+  const isShown = reason === null || reasons.some(({ message }) => message.includes(reason) || reason.includes(message))
   return (
     <>
-      {mirror.mirror_topic_error === 'NO_ERROR' && mirror.reason === null ? null : (
-        <Notice tone={toneOfReason(mirror)}>
-          {mirror.mirror_topic_error === 'NO_ERROR' ? null : <strong>{mirror.mirror_topic_error} </strong>}
-          {mirror.reason}
+      {reasons.map(each => (
+        <Notice key={each.code} tone={toneOfHealth(each.health)}>
+          <strong>{each.code === 'MIRROR_FAILED' ? error : each.code}</strong> {reasonText(each)}
         </Notice>
-      )}
+      ))}
+      {isShown ? null : <Notice tone={toneOf(mirror.mirror_status) === 'calm' ? 'calm' : 'warn'}>{reason}</Notice>}
       <Reversal reversal={mirror.reversal} />
       {mirror.held ? (
         <Notice tone="warn">The pending state transition is paused until you resume the mirror.</Notice>

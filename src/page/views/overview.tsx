@@ -140,7 +140,6 @@ function LinkCard({ link }: { readonly link: LinkData }) {
 export function CopyFigures({ link }: { readonly link: LinkData }) {
   const samples = link.lag_history ?? []
   const isMirroring = link.mirror_status_counts.some(({ mirror_status: status }) => status !== 'STOPPED')
-  // A mirror has no time lag until it has caught up once, so during a catch-up the link's maximum may be too low.
   const hasTimeLag = link.max_lag !== null && !link.catch_up
   return (
     <>
@@ -169,7 +168,10 @@ export function CopyFigures({ link }: { readonly link: LinkData }) {
 
 /** How many mirrors are how, as a bar and in words. */
 export function MirrorCounts({ link }: { readonly link: LinkData }) {
-  const degraded = link.troubled_mirror_count
+  const active = link.mirror_status_counts.find(({ mirror_status: status }) => status === 'ACTIVE')?.count ?? 0
+  // Only an active mirror can be healthy. Earlier releases report no health.
+  const healthy = link.mirror_health_counts?.find(({ health }) => health === 'HEALTHY')?.count ?? 0
+  const degraded = link.mirror_health_counts ? active - healthy : link.troubled_mirror_count
   const counts = [
     ...link.mirror_status_counts.map(({ mirror_status: status, count }) => ({
       status,
@@ -190,7 +192,7 @@ export function MirrorCounts({ link }: { readonly link: LinkData }) {
         {counts.map(({ status, count }) => (
           <li key={status}>
             <a href={`${linkHref(link.link_name)}?status=${status}`} class={`count ${toneOf(status)}`}>
-              <strong>{numberText(count)}</strong> {status === TROUBLED ? 'degraded' : statusWords(status)}
+              <strong>{numberText(count)}</strong> {status === TROUBLED ? 'not healthy' : statusWords(status)}
             </a>
           </li>
         ))}

@@ -291,10 +291,10 @@ test('a promote says how much is missing, waits, and shows where each partition 
   await write(world.producer, 'payments', 9)
   await page.getByText('9 records stranded at the source').waitFor()
   await open('#/')
-  await page.getByText('Link "west": stranded records in 1 topic').click()
-  await page.getByText('stopped, stranded').waitFor()
+  await page.getByText('Link "west": 1 mirror with stranded records').click()
+  await page.getByText('stopped, unhealthy').waitFor()
   await world.source.rest.call('DELETE', '/topics/payments')
-  await page.getByText('stopped, stranded').waitFor({ state: 'detached' })
+  await page.getByText('stopped, unhealthy').waitFor({ state: 'detached' })
 })
 
 test('a node that goes away is missed, and heard again where it was left; what the page changes elsewhere is told', {

@@ -5,7 +5,7 @@ import type { CommandAction } from '../../command-row.ts'
 import { type Column, printOne } from '../../output.ts'
 import { catchUpDetails } from '../../words.ts'
 import { warnOfLinkProblems } from '../mirror-warnings.ts'
-import { linkColumns } from './list.ts'
+import { healthColumns, linkColumns } from './list.ts'
 
 const STATES: Column<{ link: LinkData; topic: undefined }> = {
   heading: 'Mirror Partition States Count',
@@ -17,7 +17,7 @@ const STATES: Column<{ link: LinkData; topic: undefined }> = {
 export const describeLink: CommandAction = async (context, [name = '']) => {
   const link = await context.admin.describeLink(name)
   const { catch_up: catchUp } = link
-  const columns = [...linkColumns, STATES]
+  const columns = [...linkColumns, ...healthColumns(context), STATES]
   if (catchUp)
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
   printOne(context, { link, topic: undefined }, columns)

@@ -1,7 +1,9 @@
 /** `lockstep link list` */
 
+import { linkHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
+import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
 import { warnOfLinkProblems } from '../mirror-warnings.ts'
 
@@ -29,6 +31,25 @@ export const linkColumns: readonly Column<Row>[] = [
   { heading: 'Error Message', key: 'error_message', value: row => row.link.link_error_message, optional: true },
 ]
 
+const HEALTH: Column<Row> = {
+  heading: 'Health',
+  key: 'health',
+  value: row => linkHealthOf(row.link).health,
+  optional: true,
+}
+
+/** Each row gets a copy, because YAML would print a shared object as an alias. */
+const REASONS: Column<Row> = {
+  heading: 'Reasons',
+  key: 'health_reasons',
+  value: row => structuredClone(row.link.health_reasons),
+  optional: true,
+}
+
+/** People get the reasons as warnings. */
+export const healthColumns = ({ format }: CommandContext): Column<Row>[] =>
+  format === 'human' ? [HEALTH] : [HEALTH, REASONS]
+
 export const listLinks: CommandAction<{ includeTopics?: boolean }> = async (context, _args, options) => {
   const links = await context.admin.listLinks()
   const withTopics = options.includeTopics === true
@@ -37,6 +58,8 @@ export const listLinks: CommandAction<{ includeTopics?: boolean }> = async (cont
     : links.map(link => ({ link, topic: undefined }))
   const columns = withTopics ? [...linkColumns.slice(0, 2), TOPIC, ...linkColumns.slice(2)] : linkColumns
   const empty = links.length === 0 ? 'No cluster links.' : 'No cluster link has mirror topics.'
-  printRows(context, rows, { columns, empty })
+  // One more column does not fit into 80 characters, so healthy links do without.
+  const showsHealth = context.format !== 'human' || links.some(link => linkHealthOf(link).reasons.length > 0)
+  printRows(context, rows, { columns: showsHealth ? [...columns, ...healthColumns(context)] : columns, empty })
   for (const link of links) warnOfLinkProblems(context, link)
 }

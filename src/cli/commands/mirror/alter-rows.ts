@@ -1,8 +1,9 @@
 /** The table that every verb on mirrors prints: a row per partition, or one row with -1 for a refused topic. */
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printRows, printText } from '../../output.ts'
+import { type Column, printRows, printText, printWarnings } from '../../output.ts'
 import { byteText, counted } from '../../words.ts'
+import { dryRunWarnings } from '../mirror-warnings.ts'
 import { printGroupAges } from './group-ages.ts'
 
 export const isRefused = (row: AlterRow): boolean => (row.error_code ?? 0) !== 0
@@ -39,13 +40,14 @@ export function printAlterRows(context: CommandContext, answer: readonly AlterRo
     context.terminal.out('\n')
     printText(context.terminal, note)
   }
+  printWarnings(context, dryRunWarnings(answer))
 }
 
 /** JSON and YAML have no notes below the table, so each row carries its topic's findings, if there are any. */
 function topicColumns(results: readonly AlterRow[]): Column<Row>[] {
   const byTopic = new Map(results.map(result => [result.mirror_topic_name, result]))
-  return (['group_offsets', 'warnings'] as const)
-    .filter(key => results.some(result => result[key]?.length > 0))
+  return (['group_offsets', 'warnings', 'health_reasons'] as const)
+    .filter(key => results.some(result => (result[key]?.length ?? 0) > 0))
     .map(key => ({ heading: key, key, value: row => byTopic.get(row.topic)?.[key] ?? [] }))
 }
 

@@ -1,10 +1,11 @@
 /** `lockstep mirror describe` */
 
+import { mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
-import { type Column, printRows, printText } from '../../output.ts'
+import { type Column, plain, printFacts, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText } from '../../words.ts'
-import { warnOfDegradedMirrors } from '../mirror-warnings.ts'
+import { warnOfMirrors } from '../mirror-warnings.ts'
 import { peerText } from './wait.ts'
 
 interface Row {
@@ -41,22 +42,39 @@ const STRANDED: Column<Row> = {
 /** Each row gets a copy, because YAML would print a shared object as an alias. */
 const CATCH_UP: Column<Row> = { heading: 'Catch-up', key: 'catch_up', value: row => ({ ...row.mirror.catch_up }) }
 
+const HEALTH: readonly Column<Row>[] = [
+  { heading: 'Health', key: 'health', value: row => mirrorHealthOf(row.mirror).health },
+  { heading: 'Reasons', key: 'health_reasons', value: row => structuredClone(row.mirror.health_reasons) },
+]
+
 export const describeMirror: CommandAction<{ link: string }> = async (context, [topic = ''], { link }) => {
   const mirror = await context.admin.describeMirror(link, topic)
   const lags = mirror.mirror_lags.toSorted((a, b) => a.partition - b.partition)
   const rows: Row[] = lags.length === 0 ? [{ mirror, lag: undefined }] : lags.map(lag => ({ mirror, lag }))
   const columns = mirror.stranded?.records ? [...COLUMNS, STRANDED] : [...COLUMNS]
   if (mirror.catch_up && context.format !== 'human') columns.push(CATCH_UP)
+  if (context.format !== 'human') columns.push(...HEALTH)
   printRows(context, rows, { columns, empty: '' })
   if (context.format !== 'human') return
   const note = (text: string) => {
     context.terminal.out('\n')
     printText(context.terminal, text)
   }
+  const { health, reasons } = mirrorHealthOf(mirror)
+  if (health !== undefined) {
+    context.terminal.out('\n')
+    printFacts(context.terminal, [
+      ['Health', health],
+      ...reasons.map(reason => [reason.code, plain(reasonText(reason))] as const),
+    ])
+  }
+  const isShown = (text: string): boolean =>
+    reasons.some(({ message }) => message.includes(text) || text.includes(message))
   if (mirror.catch_up) note(`Catch-up: ${catchUpDetails(mirror.catch_up)}`)
   for (const { partition, reason } of lags)
-    if (reason !== null && !mirror.reason?.includes(reason)) note(`Partition ${partition}: ${reason}`)
-  if (mirror.reason !== null) note(`Reason: ${mirror.reason}`)
+    if (reason !== null && !mirror.reason?.includes(reason) && !isShown(reason))
+      note(`Partition ${partition}: ${reason}`)
+  if (mirror.reason !== null && !isShown(mirror.reason)) note(`Reason: ${mirror.reason}`)
   if (mirror.stranded?.records) {
     const { records, checked_time_ms: checkedMs, partitions } = mirror.stranded
     note(
@@ -68,7 +86,8 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   }
   if (mirror.reversal) note(reversalText(mirror.reversal))
   note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)
-  warnOfDegradedMirrors(context, [mirror])
+  // The reasons are on standard output already. A script that discards it still gets the warning.
+  if (!context.terminal.outIsScreen) warnOfMirrors(context, [mirror])
 }
 
 function reversalText(reversal: NonNullable<MirrorData['reversal']>): string {

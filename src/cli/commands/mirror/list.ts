@@ -1,9 +1,10 @@
 /** `lockstep mirror list` */
 
+import { lagOf, mirrorHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows } from '../../output.ts'
-import { warnOfDegradedMirrors } from '../mirror-warnings.ts'
+import { warnOfMirrors } from '../mirror-warnings.ts'
 
 const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Link Name', key: 'link_name', value: mirror => mirror.link_name },
@@ -13,12 +14,19 @@ const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Status Time (ms)', key: 'status_time_ms', value: mirror => mirror.state_time_ms },
   { heading: 'Num Partition', key: 'num_partition', value: mirror => mirror.num_partitions },
   { heading: 'Max Per Partition Mirror Lag', key: 'max_per_partition_mirror_lag', value: maxLag },
+  { heading: 'Health', key: 'health', value: mirror => mirrorHealthOf(mirror).health },
 ]
 
 const STRANDED: Column<MirrorData> = {
   heading: 'Stranded Records',
   key: 'stranded_records',
   value: mirror => mirror.stranded?.records,
+}
+
+const REASONS: Column<MirrorData> = {
+  heading: 'Reasons',
+  key: 'health_reasons',
+  value: mirror => mirror.health_reasons,
 }
 
 interface Options {
@@ -28,13 +36,13 @@ interface Options {
 
 export const listMirrors: CommandAction<Options> = async (context, _args, { link = '-', mirrorStatus }) => {
   const data = await context.admin.listMirrors(link, { status: mirrorStatus?.toUpperCase() })
-  const columns = data.some(mirror => mirror.stranded?.records) ? [...COLUMNS, STRANDED] : COLUMNS
+  const columns = data.some(mirror => mirror.stranded?.records) ? [...COLUMNS, STRANDED] : [...COLUMNS]
+  if (context.format !== 'human') columns.push(REASONS)
   printRows(context, data, { columns, empty: 'No mirror topics.' })
-  warnOfDegradedMirrors(context, data)
+  warnOfMirrors(context, data)
 }
 
-/** The worst partition; unknown as long as one partition has never been fetched. */
+/** The worst partition; null if unknown. */
 export function maxLag(mirror: MirrorData): number | null {
-  const lags = mirror.mirror_lags.map(({ lag }) => lag)
-  return lags.some(lag => lag === null) ? null : Math.max(0, ...lags.map(lag => lag ?? 0))
+  return lagOf(mirror, 'max_lag')
 }

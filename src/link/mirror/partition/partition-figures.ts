@@ -28,10 +28,25 @@ export const incidentKinds = [
 
 export type IncidentKind = (typeof incidentKinds)[number]
 
+/** How the Kafka brokers replicate one partition; see the Replication port. */
+export interface BrokerProgress {
+  end(): number | undefined
+  commitBlocker(): string | undefined
+}
+
 /** The part of a report that the periodic views read. */
 export type PartitionProgress = Pick<
   PartitionReport,
-  'lag' | 'lagMs' | 'behindMs' | 'stableLag' | 'unreplicatedMs' | 'mirroredBytes' | 'reason' | 'reasonKind' | 'silentMs'
+  | 'lag'
+  | 'lagMs'
+  | 'behindMs'
+  | 'stableLag'
+  | 'unreplicatedMs'
+  | 'commitBlocker'
+  | 'mirroredBytes'
+  | 'reason'
+  | 'reasonKind'
+  | 'silentMs'
 >
 
 export class PartitionFigures {
@@ -60,7 +75,7 @@ export class PartitionFigures {
   lostOffsets = 0
   #log: { state(): MirrorLogState } | undefined
   #lastStableOffset: number | undefined
-  readonly #brokersEnd: (() => number | undefined) | undefined
+  readonly #brokers: BrokerProgress | undefined
   readonly #replication = new ReplicationClock()
   /** Monotonic time at which this node began to fetch, or to try. */
   #startedAtMs: number | undefined
@@ -69,10 +84,10 @@ export class PartitionFigures {
   /** When a response last found the partition caught up. An idle partition gets none, but does not fall behind. */
   #caughtUpAtMs = Number.NEGATIVE_INFINITY
 
-  /** `brokersEnd` is the offset up to which the Kafka brokers have the log. A standalone node has none. */
-  constructor(partition: number, brokersEnd?: () => number | undefined) {
+  /** A standalone node has no `brokers`. */
+  constructor(partition: number, brokers?: BrokerProgress) {
     this.partition = partition
-    this.#brokersEnd = brokersEnd
+    this.#brokers = brokers
   }
 
   /** What keeps the partition from going on, while it does. */
@@ -120,8 +135,8 @@ export class PartitionFigures {
     if (this.#isCaughtUp && this.#isAnswering) this.#caughtUpAtMs = answer.receivedMs
     this.#isCaughtUp = log !== undefined && readableEnd(log) >= answer.highWatermark
     this.#startedAtMs ??= answer.receivedMs
-    if (this.#brokersEnd) {
-      this.#replication.replicated(this.#brokersEnd() ?? -1)
+    if (this.#brokers) {
+      this.#replication.replicated(this.#brokers.end() ?? -1)
       this.#replication.appended(answer.logEndOffset, answer.receivedMs)
     }
     this.lastSourceFetchOffset = answer.logEndOffset
@@ -169,7 +184,7 @@ export class PartitionFigures {
   /** What operators see: the lag of what the cluster holds, which in joined mode is what its Kafka brokers hold. */
   progressAt(atMs: number): PartitionProgress {
     const log = this.logState()
-    const brokersEnd = this.#brokersEnd ? this.#brokersEnd() : log?.logEndOffset
+    const brokersEnd = this.#brokers ? this.#brokers.end() : log?.logEndOffset
     const end = log && brokersEnd !== undefined ? Math.min(readableEnd(log), brokersEnd) : undefined
     if (brokersEnd !== undefined) this.#replication.replicated(brokersEnd)
     const unreplicatedMs = log && brokersEnd === log.logEndOffset ? 0 : this.#replication.waitedMs(atMs)
@@ -187,6 +202,7 @@ export class PartitionFigures {
       behindMs: lagMs === null && this.#startedAtMs !== undefined ? boundMs : undefined,
       stableLag: end === undefined || stable === undefined ? null : Math.max(0, stable - end),
       unreplicatedMs,
+      commitBlocker: this.#brokers?.commitBlocker(),
       mirroredBytes: this.mirroredBytes,
       reason: this.reason ?? null,
       reasonKind: this.#reasonKind(log),
