@@ -16,12 +16,15 @@ const mirrors = (statuses: Record<string, string>): RequestListener =>
   json({ data: Object.entries(statuses).map(([name, status]) => ({ mirror_topic_name: name, mirror_status: status })) })
 
 /** A server that handles each request with the next handler, and stalls after the last. */
-async function scripted(t: TestContext, handlers: RequestListener[], timeoutMs?: number): Promise<AdminClient> {
+async function listen(t: TestContext, handlers: RequestListener[]): Promise<string> {
   const server = createServer((request, response) => handlers.shift()?.(request, response)).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.after(() => server.close().closeAllConnections())
-  return new AdminClient({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`, timeoutMs })
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
 }
+
+const scripted = async (t: TestContext, handlers: RequestListener[], timeoutMs?: number): Promise<AdminClient> =>
+  new AdminClient({ url: await listen(t, handlers), timeoutMs })
 
 test('a client whose first request failed works once the node is ready', async t => {
   const admin = await scripted(t, [notReady, cluster, json({ data: [] })])
@@ -65,4 +68,19 @@ test('a stream that breaks before its first event reconnects and learns of the g
   const events = admin.events()
   deepEqual((await events.next()).value, { type: 'missed' })
   await events.return(undefined)
+})
+
+test('an action and its wait continue at the next URL when a node dies', async t => {
+  const dies: RequestListener = (_request, response) => response.destroy()
+  const accepted = json({ data: [{ mirror_topic_name: 'a', error_code: null }] })
+  const first = await listen(t, [cluster, dies])
+  const second = await listen(t, [accepted, json({}, 502), mirrors({ a: 'STOPPED' })])
+  const admin = new AdminClient({ url: `${first}, ${second}` })
+  equal((await admin.alterMirrors('west', 'failover', ['a'], { retryTimeoutMs: 10_000 })).length, 1)
+  equal((await admin.waitForMirrors('west', 'failover', ['a'], { pollIntervalMs: 1 })).length, 1)
+})
+
+test('an action is not retried if no node has ever responded', async t => {
+  const admin = await scripted(t, [(_request, response) => response.destroy(), cluster])
+  await rejects(admin.alterMirrors('west', 'failover', ['a'], { retryTimeoutMs: 10_000 }), { name: 'NodeUnreachable' })
 })

@@ -8,6 +8,7 @@ import { pause } from './pause.ts'
 import { linkPath, mirrorPath, mirrorsPath, topicPath } from './resource-paths.ts'
 import { type CallOptions, type ClientOptions, type Endpoint, RestClient } from './rest-client.ts'
 import { isAway } from './rest-failure.ts'
+import { startMirrorAction } from './start-mirror-action.ts'
 import { type WaitOptions, waitForMirrors } from './wait-for-mirrors.ts'
 
 export interface AdminClientOptions extends Endpoint, ClientOptions {}
@@ -47,6 +48,13 @@ export interface CreateMirrorOptions {
 export interface AlterMirrorsOptions extends ChangeOptions {
   /** Returns the truncation offset of each partition. */
   readonly includePartitions?: boolean | undefined
+  /**
+   * Repeats the request for up to this long while the link coordinator changes. An action that was accepted but has not
+   * finished then has a warning instead of an error, so call `waitForMirrors` next.
+   */
+  readonly retryTimeoutMs?: number | undefined
+  /** Called when the request has failed and will be repeated. */
+  readonly onUnavailable?: (error: Error) => void
 }
 
 export interface EventOptions {
@@ -65,8 +73,10 @@ export interface EventOptions {
 export type LinkEvent = LinkEngineEvent & { readonly id?: string }
 
 const RECONNECT_MS = 1000
+/** A frozen node must not use up the timeout of a wait with one poll. */
+const POLL_TIMEOUT_MS = 15_000
 
-/** Methods reject with RestFailure or NodeUnreachable. Changes are never retried. There is nothing to close. */
+/** Methods reject with RestFailure or NodeUnreachable. Changes are retried only on request. There is nothing to close. */
 export class AdminClient {
   /** Sends requests to the routes that have no method here. */
   readonly rest: RestClient
@@ -140,6 +150,24 @@ export class AdminClient {
     topics: TopicSelection,
     options?: AlterMirrorsOptions & MirrorActionOptions<NoInfer<A>>,
   ): Promise<AlterRow[]> {
+    if (options?.retryTimeoutMs === undefined) return await this.#sendAction(link, action, topics, options)
+    const { retryTimeoutMs, onUnavailable } = options
+    const deadlineMs = performance.now() + retryTimeoutMs
+    // A wrong URL fails at once.
+    await this.rest.clusterId()
+    // Topics that are to stop together are only ever sent together.
+    const isUnit = 'together' in options && options.together === true
+    const send = (some?: readonly string[]) =>
+      this.#sendAction(link, action, isUnit ? topics : (some ?? topics), options)
+    return await startMirrorAction({ action, send, list: () => this.listMirrors(link) }, { deadlineMs, onUnavailable })
+  }
+
+  async #sendAction(
+    link: string,
+    action: MirrorAction,
+    topics: TopicSelection,
+    options: AlterMirrorsOptions | undefined,
+  ): Promise<AlterRow[]> {
     const given: Readonly<Record<string, unknown>> = { ...options }
     const fields = Object.entries(mirrorActionOptions).map(([name, { field }]) => [field, given[name]])
     const selection =
@@ -161,7 +189,8 @@ export class AdminClient {
     topics: readonly string[],
     options: WaitOptions = {},
   ): Promise<MirrorData[]> {
-    return waitForMirrors(() => this.#list(mirrorsPath(link), { signal: options.signal }), { action, topics }, options)
+    const call = { signal: options.signal, timeoutMs: POLL_TIMEOUT_MS }
+    return waitForMirrors(() => this.#list(mirrorsPath(link), call), { action, topics }, options)
   }
 
   /** Configs that a link syncs cannot be changed on its mirrors. */

@@ -6,7 +6,7 @@ import { type ServerEvent, serverEvents } from './event-stream.ts'
 import { NodeUnreachable, RestFailure } from './rest-failure.ts'
 
 export interface Endpoint {
-  /** The REST listener of any node, such as http://127.0.0.1:8090. */
+  /** The REST listener of any node, such as http://127.0.0.1:8090. Of a comma-separated list, the first that responds. */
   readonly url: string
   readonly user?: string | undefined
   readonly password?: string | undefined
@@ -25,6 +25,8 @@ export interface CallOptions {
   readonly query?: Readonly<Record<string, string | boolean | undefined>>
   readonly body?: unknown
   readonly signal?: AbortSignal | undefined
+  /** Shortens the client's timeout for this call. */
+  readonly timeoutMs?: number | undefined
 }
 
 export interface StreamOptions extends CallOptions {
@@ -32,16 +34,20 @@ export interface StreamOptions extends CallOptions {
   readonly onOpen?: () => void
 }
 
+/** A comma in the path of a URL is no separator. */
+export const URL_SEPARATOR = /\s*,\s*(?=\w+:\/\/)/
+
 /** A stream that is silent for three of the node's heartbeats has lost its connection. */
 const SILENCE_MS = 45_000
 
-/** Sends requests to one node. Paths are relative to /kafka/v3/clusters/{cluster_id}. */
+/** Sends requests to one node, and turns to the next URL when it is unreachable. Paths are relative to /kafka/v3/clusters/{cluster_id}. */
 export class RestClient {
   readonly #findEndpoint: () => Promise<Endpoint>
   readonly #timeoutMs: number
   readonly #expectedCluster: string | undefined
   #endpoint: Promise<Endpoint> | undefined
   #clusterId: string | undefined
+  #failures = 0
 
   /** `findEndpoint` is called once, before the first request. */
   constructor(findEndpoint: () => Promise<Endpoint>, { timeoutMs = 120_000, cluster }: ClientOptions) {
@@ -82,8 +88,7 @@ export class RestClient {
 
   async clusterId(signal?: AbortSignal): Promise<string> {
     if (this.#clusterId !== undefined) return this.#clusterId
-    type Clusters = { data?: { cluster_id?: string }[] } | undefined
-    const id = (await this.#json<Clusters>('GET', '/kafka/v3/clusters', { signal }))?.data?.[0]?.cluster_id
+    const id = await this.#fetchClusterId(signal)
     const { url } = await this.#resolved()
     if (id === undefined) throw notLockstep(url)
     if (id !== (this.#expectedCluster ?? id))
@@ -96,13 +101,26 @@ export class RestClient {
     return id
   }
 
+  async #fetchClusterId(signal: AbortSignal | undefined): Promise<string | undefined> {
+    type Clusters = { data?: { cluster_id?: string }[] } | undefined
+    for (let left = (await this.#resolved()).urlCount - 1; ; left--) {
+      try {
+        return (await this.#json<Clusters>('GET', '/kafka/v3/clusters', { signal }))?.data?.[0]?.cluster_id
+      } catch (error) {
+        if (left === 0 || !(error instanceof NodeUnreachable)) throw error
+      }
+    }
+  }
+
   async #inCluster(path: string, { signal }: CallOptions): Promise<string> {
     return `/kafka/v3/clusters/${encodeURIComponent(await this.clusterId(signal))}${path}`
   }
 
-  #resolved(): Promise<Endpoint> {
+  async #resolved(): Promise<Endpoint & { readonly urlCount: number }> {
     this.#endpoint ??= this.#findEndpoint()
-    return this.#endpoint
+    const endpoint = await this.#endpoint
+    const urls = endpoint.url.split(URL_SEPARATOR)
+    return { ...endpoint, url: urls[this.#failures % urls.length] ?? '', urlCount: urls.length }
   }
 
   async #json<T>(method: string, path: string, options: CallOptions): Promise<T> {
@@ -135,7 +153,7 @@ export class RestClient {
     // Loading TLS would double the start time of a CLI command.
     const http = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const timeout = this.#timeoutMs
+      const timeout = Math.min(this.#timeoutMs, call.timeoutMs ?? Number.POSITIVE_INFINITY)
       const request = http.request(url, {
         ...certificates,
         method,
@@ -157,7 +175,9 @@ export class RestClient {
   async #failure(error: unknown): Promise<Error> {
     if (error instanceof RestFailure || error instanceof NodeUnreachable) return error
     const { message, code } = error as NodeJS.ErrnoException
-    return new NodeUnreachable((await this.#resolved()).url, message || String(code), error)
+    const { url } = await this.#resolved()
+    this.#failures++
+    return new NodeUnreachable(url, message || String(code), error)
   }
 }
 

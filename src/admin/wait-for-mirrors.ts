@@ -2,11 +2,13 @@
 import { hasCompleted, type MirrorAction, mirrorActions } from '../core/mirror-actions.ts'
 import type { MirrorData } from '../rest/schemas/mirrors.ts'
 import { pause } from './pause.ts'
-import { isAway } from './rest-failure.ts'
+import { retryWhileAway } from './retry-while-away.ts'
 
 export interface WaitOptions {
   /** The default is 5 minutes. */
   readonly timeoutMs?: number | undefined
+  /** The `performance.now()` from which the timeout counts. The default is the time of the call. */
+  readonly startMs?: number | undefined
   readonly pollIntervalMs?: number | undefined
   /** Ends the waiting with the signal's reason. The action continues on the node. */
   readonly signal?: AbortSignal | undefined
@@ -34,20 +36,17 @@ export class MirrorWaitFailed extends Error {
 export async function waitForMirrors(
   list: () => Promise<MirrorData[]>,
   { action, topics }: { action: MirrorAction; topics: readonly string[] },
-  { timeoutMs = 300_000, pollIntervalMs = 250, signal, onProgress, onUnavailable }: WaitOptions,
+  {
+    timeoutMs = 300_000,
+    startMs = performance.now(),
+    pollIntervalMs = 250,
+    signal,
+    onProgress,
+    onUnavailable,
+  }: WaitOptions,
 ): Promise<MirrorData[]> {
-  const deadline = performance.now() + timeoutMs
-  const poll = async (): Promise<MirrorData[]> => {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await list()
-      } catch (error) {
-        if (!isAway(error) || performance.now() > deadline) throw error
-        if (attempt === 0) onUnavailable?.(error)
-        await pause(pollIntervalMs, signal)
-      }
-    }
-  }
+  const deadline = startMs + timeoutMs
+  const poll = () => retryWhileAway(list, { deadlineMs: deadline, intervalMs: pollIntervalMs, signal, onUnavailable })
   for (;;) {
     const mirrors = new Map((await poll()).map(mirror => [mirror.mirror_topic_name, mirror]))
     onProgress?.(mirrors)

@@ -2,7 +2,7 @@
 
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import type { Endpoint } from '../admin/rest-client.ts'
+import { type Endpoint, URL_SEPARATOR } from '../admin/rest-client.ts'
 import { nearestKey } from '../core/config-rows.ts'
 import { messageOf } from '../core/errors.ts'
 import { readUserTextSync } from '../core/user-file.ts'
@@ -24,16 +24,8 @@ export interface EndpointFlags {
 export async function resolveEndpoint(flags: EndpointFlags, env: NodeJS.ProcessEnv): Promise<Endpoint> {
   const file = await readConfigFile(env)
   const text = flags.url ?? env['LOCKSTEP_URL'] ?? file.url ?? DEFAULT_URL
-  let url: URL
-  try {
-    url = new URL(text)
-  } catch {
-    throw new UsageError(`"${text}" is not a URL such as ${DEFAULT_URL}`)
-  }
-  if (url.protocol !== 'http:' && url.protocol !== 'https:')
-    throw new UsageError(`"${text}" must begin with http:// or https://`)
   return {
-    url: url.href.replace(/\/+$/, ''),
+    url: text.split(URL_SEPARATOR).map(parseUrl).join(','),
     ...(flags.authentication === false
       ? { user: undefined, password: undefined }
       : { user: env['LOCKSTEP_USER'] ?? file.user, password: env['LOCKSTEP_PASSWORD'] ?? file.password }),
@@ -43,6 +35,18 @@ export async function resolveEndpoint(flags: EndpointFlags, env: NodeJS.ProcessE
       key: pemOf(flags.clientKeyPath ?? env['LOCKSTEP_CLIENT_KEY'] ?? file.client_key),
     },
   }
+}
+
+function parseUrl(text: string): string {
+  let url: URL
+  try {
+    url = new URL(text)
+  } catch {
+    throw new UsageError(`"${text}" is not a URL such as ${DEFAULT_URL}`)
+  }
+  if (url.protocol !== 'http:' && url.protocol !== 'https:')
+    throw new UsageError(`"${text}" must begin with http:// or https://`)
+  return url.href.replace(/\/+$/, '')
 }
 
 interface ConfigFile {

@@ -16,6 +16,8 @@ export const FORWARDED_HEADER = 'x-lockstep-forwarded'
 /** Headers of an answer that the client gets too. */
 const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
 
+const COORDINATOR_CHECK_MS = 500
+
 const forwarded = new WeakSet<FastifyRequest>()
 
 /** Was the answer given by the coordinator, which has asked what the sender may? */
@@ -56,6 +58,10 @@ async function passOn(
   const part = forwardedPart(request)
   const gone = new AbortController()
   reply.raw.once('close', () => gone.abort())
+  // A coordinator that is frozen or cut off never responds, and never closes the connection.
+  const watch = setInterval(() => {
+    if (to.forwarding.coordinator()?.nodeId !== to.nodeId) gone.abort(new Error('it is no longer the coordinator'))
+  }, COORDINATOR_CHECK_MS)
   const { accept, 'last-event-id': lastEventId } = request.headers
   try {
     const answer = await to.forwarding.send(`${to.origin}${part.url}`, {
@@ -77,5 +83,7 @@ async function passOn(
     return reply.send(answer.body ? Readable.fromWeb(answer.body as ReadableStream) : null)
   } catch (error) {
     throw restError('COORDINATOR_UNREACHABLE', { nodeId: to.nodeId, reason: fetchFailureOf(error) })
+  } finally {
+    clearInterval(watch)
   }
 }

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AdminClient } from '../../../admin/admin-client.ts'
 import { RestFailure } from '../../../admin/rest-failure.ts'
+import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { MirrorWaitFailed } from '../../../admin/wait-for-mirrors.ts'
 import { forEachBounded } from '../../../core/bounded-work.ts'
 import { isRefused } from '../mirror/alter-rows.ts'
@@ -78,13 +79,14 @@ async function runAction(admin: AdminClient, plan: LinkPlan, action: StateAction
   const topics = changesOf(plan, action).map(({ topic }) => topic)
   if (topics.length === 0) return
   const accepted: string[] = []
-  for (const row of await admin.alterMirrors(plan.declared.name, action, topics)) {
+  const startMs = performance.now()
+  for (const row of await admin.alterMirrors(plan.declared.name, action, topics, { retryTimeoutMs: timeoutMs })) {
     if (isRefused(row))
       plan.failures.push(`The ${action} of "${row.mirror_topic_name}" was refused: ${row.error_message}`)
     else accepted.push(row.mirror_topic_name)
     plan.warnings.push(...row.warnings)
   }
-  await admin.waitForMirrors(plan.declared.name, action, accepted, { timeoutMs })
+  await admin.waitForMirrors(plan.declared.name, action, accepted, { timeoutMs, startMs })
 }
 
 /** A mirror ends shortly after the deletion of its topic. */
@@ -93,7 +95,8 @@ async function untilUnlisted(admin: AdminClient, link: string, topics: string[],
   for (let left = topics; left.length > 0; await delay(100)) {
     if (performance.now() > deadline)
       throw new MirrorWaitFailed(`deleted mirrors are still listed: ${left.join(', ')}`, left, [])
-    const listed = new Set((await admin.listMirrors(link)).map(mirror => mirror.mirror_topic_name))
+    const mirrors = await retryWhileAway(() => admin.listMirrors(link), { deadlineMs: deadline })
+    const listed = new Set(mirrors.map(mirror => mirror.mirror_topic_name))
     left = left.filter(topic => listed.has(topic))
   }
 }

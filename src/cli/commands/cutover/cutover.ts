@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { linkPath } from '../../../admin/resource-paths.ts'
 import { isAway, RestFailure } from '../../../admin/rest-failure.ts'
+import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import type { CutoverBody, CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
@@ -42,7 +43,7 @@ export const cutOver: CommandAction<Options> = async (context, topics, options) 
   await checkAndConfirm(context, body, options)
   if (options.dryRun) return
   await context.terminal.interruptible(async signal => {
-    const begun = await context.rest.post<CutoverData>(pathOf(options), { body })
+    const begun = await begin(context, body, { ...options, signal })
     const cutover = await follow(context, begun, signal)
     printCutover(context, cutover)
     const stranded = cutover.stranded_records
@@ -50,6 +51,23 @@ export const cutOver: CommandAction<Options> = async (context, topics, options) 
     if (stranded === 0) return
     const amount = stranded === null ? 'Records may have' : counted(stranded, 'record')
     throw new PartlyFailed(`${amount} reached the source after the promote. Check lockstep mirror list.`)
+  })
+}
+
+/** The node attaches a repeated request to the cutover that the first one began. */
+function begin(
+  { rest, terminal }: CommandContext,
+  body: CutoverBody,
+  options: Options & { readonly signal: AbortSignal },
+): Promise<CutoverData> {
+  const { signal } = options
+  return retryWhileAway(() => rest.post<CutoverData>(pathOf(options), { body }), {
+    deadlineMs: performance.now() + STALL_MS_MAX,
+    signal,
+    onUnavailable: error => terminal.err(`Retrying: ${plain(error.message)}\n`),
+  }).catch(error => {
+    if (error !== signal.reason) throw error
+    throw new Interrupted('The cutover may have begun. Run the command with --abort to roll it back.')
   })
 }
 

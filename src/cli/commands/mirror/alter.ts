@@ -6,7 +6,7 @@ import type { CommandAction } from '../../command-row.ts'
 import { confirm } from '../../context.ts'
 import { PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
-import { announceDryRun, printWarnings } from '../../output.ts'
+import { announceDryRun, plain, printWarnings } from '../../output.ts'
 import { UsageError } from '../../usage-error.ts'
 import { isRefused, lossOf, printAlterRows, refusalText } from './alter-rows.ts'
 import { PROMPTS } from './prompts.ts'
@@ -29,10 +29,12 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     const { link, pattern, dryRun = false, force, wait } = options
     const timeoutMs = wait === undefined ? undefined : lengthOfTime('--wait', wait || '5m')
     if (topics.length > 0 === (pattern !== undefined)) throw new UsageError('specify topic names or --pattern')
-    const request = (validateOnly: boolean): Promise<AlterRow[]> =>
+    const request = (validateOnly: boolean, retryTimeoutMs?: number): Promise<AlterRow[]> =>
       context.admin.alterMirrors(link, action, pattern === undefined ? topics : { pattern }, {
         ...options,
         validateOnly,
+        retryTimeoutMs,
+        onUnavailable: error => context.terminal.err(`Retrying: ${plain(error.message)}\n`),
       })
 
     const prompt = PROMPTS[action]
@@ -43,14 +45,15 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
       if (preview.length > 0) await confirm(context, false, async () => sentences.join(' '))
     }
 
-    const rows = await request(dryRun)
+    const startMs = performance.now()
+    const rows = await request(dryRun, dryRun ? undefined : timeoutMs)
     if (dryRun) announceDryRun(context)
     if (action === 'truncate-and-restore') printRestoreRows(context, rows, options.includePartitions)
     else printAlterRows(context, rows, dryRun)
     if (action === 'failover') printWarnings(context, lossOf(rows, dryRun))
     const names = accepted(rows).map(row => row.mirror_topic_name)
     if (timeoutMs !== undefined && !dryRun && names.length > 0)
-      await waitUntil(context, names, { link, action, timeoutMs })
+      await waitUntil(context, names, { link, action, timeoutMs, startMs })
     const refusal = refusalText(rows)
     if (refusal !== undefined) throw names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
   }

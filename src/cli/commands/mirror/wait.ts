@@ -12,6 +12,7 @@ interface Goal {
   readonly link: string
   readonly action: MirrorAction
   readonly timeoutMs: number
+  readonly startMs: number
 }
 
 /** Throws if a topic fails or the timeout expires: PartlyFailed if others completed. Ctrl-C ends only the waiting. */
@@ -31,12 +32,13 @@ function blockedWritesText(mirrors: readonly MirrorData[]): string {
 async function followUntil(
   context: CommandContext,
   topics: readonly string[],
-  { link, action, timeoutMs, signal }: Goal & { signal: AbortSignal },
+  { link, action, timeoutMs, startMs, signal }: Goal & { signal: AbortSignal },
 ): Promise<MirrorData[]> {
   const lines = new ProgressLines(context.terminal)
   try {
     return await context.admin.waitForMirrors(link, action, topics, {
       timeoutMs,
+      startMs,
       signal,
       onProgress: mirrors => lines.show(topics.map(name => ({ name, text: progressText(mirrors.get(name), action) }))),
       onUnavailable: () => {

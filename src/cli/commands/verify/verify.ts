@@ -2,6 +2,8 @@
 
 import { pause } from '../../../admin/pause.ts'
 import { linkPath, mirrorsPath } from '../../../admin/resource-paths.ts'
+import { RestFailure } from '../../../admin/rest-failure.ts'
+import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import type { VerificationData, VerifyMirrorsBody } from '../../../rest/schemas/verification.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
@@ -21,12 +23,15 @@ interface Options {
 }
 
 const PERIOD_MS = 250
+/** How long the command waits for an unavailable node or link coordinator. */
+const AWAY_MS_MAX = 300_000
 
 export const verifyMirrors: CommandAction<Options> = async (context, topics, options) => {
   const body = bodyOf(topics, options)
   const { link } = options
-  const started = await context.rest.post<VerificationData>(`${mirrorsPath(link)}:verify`, { body })
-  const result = await context.terminal.interruptible(signal => follow(context, started, signal))
+  const start = () => context.rest.post<VerificationData>(`${mirrorsPath(link)}:verify`, { body })
+  const started = await start()
+  const result = await context.terminal.interruptible(signal => follow(context, started, { start, signal }))
   printVerification(context, result)
   if (result.outcome === 'EQUAL') return
   const failed = result.topics.filter(topic => topic.error_code !== null).length
@@ -34,23 +39,36 @@ export const verifyMirrors: CommandAction<Options> = async (context, topics, opt
   throw new PartlyFailed(verdictText(result))
 }
 
+const pathOf = ({ link_name: link, verification_id: id }: VerificationData): string =>
+  `${linkPath(link)}/verifications/${encodeURIComponent(id)}`
+
 /** Polls until the verification has ended. Ctrl-C ends the verification on the node, too. */
 async function follow(
   context: CommandContext,
   started: VerificationData,
-  signal: AbortSignal,
+  { start, signal }: { readonly start: () => Promise<VerificationData>; readonly signal: AbortSignal },
 ): Promise<VerificationData> {
-  const path = `${linkPath(started.link_name)}/verifications/${encodeURIComponent(started.verification_id)}`
   const lines = new ProgressLines(context.terminal)
   let now = started
+  // A verification lives in the memory of the link coordinator, so its successor starts from the beginning.
+  const poll = (): Promise<VerificationData> =>
+    context.rest.get<VerificationData>(pathOf(now)).catch(async error => {
+      if (!(error instanceof RestFailure && error.status === 404)) throw error
+      const restarted = await start()
+      lines.end()
+      context.terminal.err('The link coordinator has changed or restarted. The verification starts again.\n')
+      return restarted
+    })
   while (now.state === 'RUNNING') {
     if (context.terminal.errIsScreen) lines.show([{ name: 'verify', text: progressText(now) }])
     await pause(PERIOD_MS, signal)
     if (signal.aborted) {
-      await context.rest.delete(path)
+      await context.rest.delete(pathOf(now))
       throw new Interrupted('\nThe verification was cancelled.')
     }
-    now = await context.rest.get<VerificationData>(path)
+    now = await retryWhileAway(poll, { deadlineMs: performance.now() + AWAY_MS_MAX, signal }).catch(error => {
+      throw signal.aborted ? new Interrupted('\nStopped waiting for the node.') : error
+    })
   }
   if (context.terminal.errIsScreen) lines.show([{ name: 'verify', text: progressText(now) }])
   return now
