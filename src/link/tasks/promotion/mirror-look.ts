@@ -2,6 +2,7 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { minIsrProblem } from '../../mirror/partition/min-isr.ts'
+import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import {
   brokerFence,
@@ -20,6 +21,8 @@ export interface MirrorLook {
   readonly highWatermarks: ReadonlyMap<number, number>
   /** What each partition waits for; undefined = it has everything, and no transaction is open. Index = partition. */
   readonly waiting: readonly (string | undefined)[]
+  /** Set if the source topic has partitions that the mirror lacks. */
+  readonly missing?: string
   /** What an operator should know about a promote. */
   readonly warnings: readonly string[]
 }
@@ -55,7 +58,10 @@ export async function lookAtMirror(
     const there = { highWatermark, lastStable: lastStable.get(partition) ?? -1, transaction }
     return waitingFor(log, there) ?? obstacles?.get(partition)
   })
-  return { record, logs, highWatermarks, waiting, warnings }
+  const missing = missingPartitions(record, topic?.partitions.length ?? 0)
+  if (missing === undefined) return { record, logs, highWatermarks, waiting, warnings }
+  const warning = `The mirror must first create and fetch ${missing}.`
+  return { record, logs, highWatermarks, waiting, missing, warnings: [warning, ...warnings] }
 }
 
 /** The oldest open transaction of each partition, in words. It is told where the source can: a look never fails for it. */

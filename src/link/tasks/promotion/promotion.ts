@@ -69,8 +69,10 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
     })
     await phase.barrier()
     const lasts = () => held.every(nodes => nodes.lasts())
-    if (tellAll(parts, looks, blockedBy) && (await parts.confirms(looks)) && lasts())
-      await decide(parts, looks, records)
+    // The source may have added partitions since the final syncs. The next round creates them.
+    const missing = looks.find(look => look.missing !== undefined)?.missing
+    const blocker = blockedBy ?? (missing && `waiting for ${missing}`)
+    if (tellAll(parts, looks, blocker) && (await parts.confirms(looks)) && lasts()) await decide(parts, looks, records)
   } finally {
     for (const release of releases) release()
   }
