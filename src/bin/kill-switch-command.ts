@@ -4,7 +4,7 @@ import { type CommandContext, confirm } from '../cli/context.ts'
 import { PartlyFailed } from '../cli/failure.ts'
 import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
-import { counted, dateText } from '../cli/words.ts'
+import { byteText, counted, dateText } from '../cli/words.ts'
 import { messageOf } from '../core/errors.ts'
 import { parseProperties } from '../core/properties.ts'
 import { readUserTextSync } from '../core/user-file.ts'
@@ -79,6 +79,7 @@ function topicLines(topic: TopicData): string[] {
   const subject = `Topic "${topic.topic_name}"`
   if (topic.status === 'FAILED') return [`${subject} cannot be made writable: ${topic.error_message}.`]
   if (topic.status === 'ALREADY_WRITABLE') return [`${subject} is already writable.`]
+  const atRisk = topic.retention_bytes_at_risk
   const replicasMin = Math.min(...topic.replicas.map(({ length }) => length))
   return [
     `${subject} ${topic.status === 'PLANNED' ? 'would become' : 'is now'} writable.`,
@@ -86,6 +87,7 @@ function topicLines(topic: TopicData): string[] {
     `  Aborted transactions: ${topic.aborted_transactions}`,
     ...topic.deleted_acls.map(acl => `  Deleted ACL: ${acl} for User:*`),
     ...Object.entries(topic.configs).map(([name, value]) => `  ${name}: ${value ?? 'broker default'}`),
+    `  Data that retention will delete: ${atRisk === null ? 'unknown' : atRisk === 0 ? 'none' : `about ${byteText(atRisk)}`}`,
   ]
 }
 

@@ -4,6 +4,8 @@ import { mapBounded } from '../../core/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
 import { isFenceAcl } from '../../destination/joined/fence-values.ts'
 import { stateTopicName } from '../../destination/state-topic.ts'
+import { LinkConfigs } from '../../link/config/link-configs.ts'
+import { copiedTopicConfigsOf } from '../../link/config/topic-rules.ts'
 import { DesiredState } from '../../link/state/desired-state.ts'
 import { AclPermission, aclKey } from '../../metadata/acl.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
@@ -12,6 +14,7 @@ import { fetchLinkState } from './link-state.ts'
 import { describeProducers, type PartitionProducer } from './partition-producers.ts'
 import { findCollisions, type ProducerCollision, skipProducerIds } from './producer-collisions.ts'
 import { awaitWritable, releaseTopic } from './release-topic.ts'
+import { retentionAtRisk } from './retention-risk.ts'
 import { topicsWithoutRunningNodes } from './running-nodes.ts'
 import { planTopic, type TopicPlan } from './topic-plan.ts'
 
@@ -28,6 +31,8 @@ export interface TopicOutcome {
   readonly name: string
   readonly plan?: TopicPlan | undefined
   readonly error?: string
+  /** An estimate. Undefined if it is unknown. */
+  readonly retentionBytesAtRisk?: number | undefined
   /** The source's producers that the topic's partitions remember. */
   readonly producers: readonly PartitionProducer[]
 }
@@ -62,16 +67,32 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
       const records = [...state.mirrorsOfTopic(topic.topicId)]
       const mirror = records.find(record => record.state !== 'STOPPED') ?? records[0]
       const configs = await cluster.configs('any', ConfigResourceType.TOPIC, name)
+      const link = mirror && state.link(mirror.linkId)
+      const linkKeepsRetention = link && new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover')
       const plan = planTopic({
         topic,
         mirror,
         configs,
         acls,
         brokerIds: cluster.brokerIds,
-        keepRetention: request.keepRetention,
+        keepRetention: request.keepRetention || (mirror?.stopping?.keepsRetention ?? linkKeepsRetention ?? false),
+        syncedConfigs: link && copiedTopicConfigsOf(link.configs),
       })
+      const retentionBytesAtRisk =
+        plan &&
+        (await retentionAtRisk(cluster, plan, configs).catch(error => {
+          warnings.push(
+            `The data that retention will delete from "${name}" is unknown: ${messageOf(error)}. Use --keep-retention to keep all of it.`,
+          )
+          return undefined
+        }))
       const describe = async () => describeProducers(cluster, await cluster.topics([name]))
-      return { name, plan, producers: plan?.holdsSourceProducers ? await cluster.retrying(describe) : [] }
+      return {
+        name,
+        plan,
+        retentionBytesAtRisk,
+        producers: plan?.holdsSourceProducers ? await cluster.retrying(describe) : [],
+      }
     } catch (error) {
       return { name, error: messageOf(error), producers: [] }
     }

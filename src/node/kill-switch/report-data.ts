@@ -12,6 +12,8 @@ export interface TopicData {
   readonly aborted_transactions: number
   readonly deleted_acls: readonly string[]
   readonly configs: Readonly<Record<string, string | null>>
+  /** An estimate. Null if it is unknown, or if the topic is not changed. */
+  readonly retention_bytes_at_risk: number | null
 }
 
 export interface CollisionData {
@@ -58,6 +60,7 @@ function topicData(outcome: TopicOutcome, dryRun: boolean): TopicData {
     aborted_transactions: producers.filter(hasOpenTransaction).length,
     deleted_acls: plan?.acls.map(acl => (acl.permissionType === AclPermission.DENY ? 'DENY WRITE' : 'ALLOW ALL')) ?? [],
     configs: Object.fromEntries(plan?.configs ?? []),
+    retention_bytes_at_risk: outcome.retentionBytesAtRisk ?? null,
   }
 }
 

@@ -6,6 +6,7 @@ import { denyWrite, fenceConfigs } from '../../destination/joined/fence-values.t
 import { aclKey } from '../../metadata/acl.ts'
 import type { HostTopic } from './host-cluster.ts'
 import { collides } from './producer-collisions.ts'
+import { bytesAtRisk } from './retention-risk.ts'
 import { planTopic, type TopicFacts } from './topic-plan.ts'
 
 const topicLedBy = (leaderId: number) =>
@@ -70,4 +71,16 @@ test('a producer with the same id is safe only with a higher epoch and a coordin
     [4, 5].map(epoch => collides(transactional(epoch), mirrored)),
     [true, false],
   )
+})
+
+test("a synced retention that was never recorded stays unlimited, and only an independent one gets the brokers' default", () => {
+  equal(plan({ syncedConfigs: new Set(['retention.ms', 'retention.bytes']) })?.configs.has('retention.bytes'), false)
+  equal(plan({ syncedConfigs: new Set() })?.configs.get('retention.bytes'), null)
+})
+
+test('the bytes at risk are those beyond the stricter of the two limits', () => {
+  const extent = { sizeBytes: 1000, startOffset: 100, keptOffset: 130, endOffset: 200 }
+  equal(bytesAtRisk(extent, { retentionMs: 5, retentionBytes: -1 }), 300)
+  equal(bytesAtRisk(extent, { retentionMs: 5, retentionBytes: 400 }), 600)
+  equal(bytesAtRisk({ ...extent, keptOffset: 100 }, { retentionMs: 5, retentionBytes: 4000 }), 0)
 })

@@ -14,6 +14,8 @@ export interface TopicFacts {
   /** The `aclKey` of every ACL that may belong to a write fence. */
   readonly acls: ReadonlySet<string>
   readonly keepRetention: boolean
+  /** The topic configs that the mirror's link syncs. Undefined if the link is unknown. */
+  readonly syncedConfigs?: ReadonlySet<string> | undefined
 }
 
 export interface TopicPlan {
@@ -71,9 +73,11 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
 }
 
 /** A value that an operator has already changed stays. Unknown retention stays unlimited, so that no data is deleted. */
-function restoredConfigs({ mirror, configs, keepRetention }: TopicFacts): Map<string, string | null> {
+function restoredConfigs({ mirror, configs, keepRetention, syncedConfigs }: TopicFacts): Map<string, string | null> {
   const keys = keepRetention || !mirror ? [SIZE_LIMIT] : [...fenceConfigs.keys()]
-  const fenced = keys.filter(key => configs.get(key) === fenceConfigs.get(key))
+  // The brokers' default may be shorter than the retention of the source, which the link was meant to copy.
+  const isUnknown = (key: string) => key !== SIZE_LIMIT && syncedConfigs?.has(key) && !mirror?.trueConfigs.has(key)
+  const fenced = keys.filter(key => configs.get(key) === fenceConfigs.get(key) && !isUnknown(key))
   return new Map(fenced.map(key => [key, mirror?.trueConfigs.get(key) ?? null]))
 }
 

@@ -166,6 +166,7 @@ test("the dry run lists exactly the host's colliding producers, and changes noth
     data.topics.map(topic => [topic.status, topic.removed_replicas, topic.aborted_transactions, topic.deleted_acls]),
     [['PLANNED', [1001], 1, ['DENY WRITE', 'ALLOW ALL']]],
   )
+  strictEqual(data.topics[0]?.retention_bytes_at_risk, 0)
   deepStrictEqual(await host.describe('orders'), fenced)
   await rejects(host.produce('orders', { records }), /TopicAuthorization/)
 })
