@@ -9,3 +9,9 @@ export function retentionLimits(configOf: (key: string) => string | null | undef
   const limit = (key: string) => Number(configOf(key) ?? -1)
   return { retentionMs: limit('retention.ms'), retentionBytes: limit('retention.bytes') }
 }
+
+export const RETENTION_KEYS = ['retention.ms', 'retention.bytes'] as const
+
+/** Whether a value of `retention.ms` or `retention.bytes` keeps less than another. */
+export const keepsLess = (value: string, other: string): boolean =>
+  Number(value) >= 0 && (Number(other) < 0 || Number(value) < Number(other))

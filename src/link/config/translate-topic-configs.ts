@@ -112,3 +112,20 @@ function cleanupPolicy(value: string): string {
 }
 
 const isInteger = (text: string): boolean => /^-?\d+$/.test(text)
+
+/**
+ * Replaces the write fence's values in the configs of a source topic that is itself a mirror with those that its cluster
+ * has `published`. A published value that is no override is a Lockstep node's idea of the default, which the Kafka
+ * brokers may not share. Such a retention is left out as unknown.
+ */
+export function withoutWriteFence(described: SourceConfigs, published: SourceConfigs | undefined): SourceConfigs {
+  if (!published) return described
+  const configs = new Map(described)
+  for (const [key, config] of published) {
+    const shown = described.get(key)
+    if (!config.overridden && shown?.overridden === false) continue
+    if (!config.overridden && key.startsWith('retention.')) configs.delete(key)
+    else configs.set(key, config)
+  }
+  return configs
+}

@@ -2,7 +2,9 @@
  * Topic configs as the link wants them. The write fence may have values of its own for some while a topic is a mirror: what these are
  * meant to be is in the mirror's record. Made by the engine, used by whatever reads or sets configs of mirrors.
  */
+import { keepsLess, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationTopicConfig } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
 import { admitsWriters } from './fenced-mirror.ts'
@@ -15,6 +17,8 @@ export class MirrorTopicConfigs {
   readonly #destination: Destination
   /** What sources had when they were last followed. Of this process's life: the next one learns it with its first round. */
   readonly #followed = new Map<Uuid, ReadonlyMap<string, string>>()
+  /** Source configs that a failover or its dry run has read since then. */
+  readonly #readForStop = new Map<Uuid, ReadonlyMap<string, string>>()
 
   constructor(parts: { desired: DesiredState; changes: MirrorChanges; destination: Destination }) {
     this.#desired = parts.desired
@@ -50,6 +54,9 @@ export class MirrorTopicConfigs {
     const own = new Map([...changes].filter(([key]) => !record || !parkedConfigs.has(key)))
     if (own.size > 0) await this.#destination.alterTopicConfigs(topicId, own)
     if (record && parked.length > 0) await this.#changes.update(record, now => withConfigs(now, parked))
+    const inherited = this.#inheritedRetention(key => own.get(key) === null)
+    const mirror = inherited.length > 0 ? this.#fenced(topicId) : undefined
+    if (mirror) await this.#changes.update(mirror, now => withConfigs(now, inherited))
   }
 
   /**
@@ -76,6 +83,30 @@ export class MirrorTopicConfigs {
   /** The topic has these values now because its source has them. */
   followed(topicId: Uuid, wanted: ReadonlyMap<string, string>): void {
     this.#followed.set(topicId, wanted)
+    this.#readForStop.delete(topicId)
+  }
+
+  /** Keeps a source topic's present configs for `retentionOverrides`. It changes nothing at the mirror. */
+  readForStop(topicId: Uuid, values: ReadonlyMap<string, string>): void {
+    this.#readForStop.set(topicId, values)
+  }
+
+  /**
+   * The overrides that keep a stop from applying a shorter retention than the source's. If the source's is unknown and
+   * this cluster's default cannot be relied on, retention becomes unlimited. A key that the link does not sync is left.
+   */
+  retentionOverrides({ linkId, topicId, trueConfigs }: MirrorRecord): Map<string, string> {
+    const link = this.#desired.link(linkId)
+    const overrides = new Map<string, string>()
+    for (const key of RETENTION_KEYS) {
+      const { value, overridden } = this.of(topicId, key) ?? {}
+      if (!link || !copiedTopicConfigsOf(link.configs).has(key) || value == null) continue
+      const lastSynced = overridden ? value : (this.#followed.get(topicId)?.get(key) ?? trueConfigs.get(key))
+      const atSource = this.#readForStop.get(topicId)?.get(key) ?? lastSynced
+      if (!overridden && this.needsOverride(key, value)) overrides.set(key, atSource ?? '-1')
+      else if (atSource !== undefined && keepsLess(value, atSource)) overrides.set(key, atSource)
+    }
+    return overrides
   }
 
   /** What was followed is about to change: until `followed` is called again nothing can be told to be somebody else's change. */
@@ -93,12 +124,25 @@ export class MirrorTopicConfigs {
 
   /** Topics that are mirrors no more are not remembered. */
   forgetOthers(): void {
-    for (const topicId of this.#followed.keys()) if (!this.#fenced(topicId)) this.#followed.delete(topicId)
+    for (const known of [this.#followed, this.#readForStop])
+      for (const topicId of known.keys()) if (!this.#fenced(topicId)) known.delete(topicId)
   }
 
   /** The part of a new mirror's overrides that its record keeps. */
   kept(configs: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
-    return new Map([...configs].filter(([key]) => this.#destination.fence.parkedConfigs.has(key)))
+    const parked = [...configs].filter(([key]) => this.#destination.fence.parkedConfigs.has(key))
+    return new Map([...parked, ...this.#inheritedRetention(key => !configs.has(key))])
+  }
+
+  /**
+   * A standalone mirror has no override where the source's retention equals the node's default. Its record keeps that
+   * value, because the default can be shortened while the source is down.
+   */
+  #inheritedRetention(isInherited: (key: string) => boolean): [string, string][] {
+    return RETENTION_KEYS.filter(isInherited).flatMap((key): [string, string][] => {
+      const value = this.#destination.defaultTopicConfig(key)
+      return value == null || this.needsOverride(key, value) ? [] : [[key, value]]
+    })
   }
 
   /** Overrides of an ordinary topic that the write fence would have values of its own for. */

@@ -70,7 +70,11 @@ test('a config that the source changes changes what holds after the fence, not t
   deepEqual(world.engine.fences.trueConfigs(topicId)?.get('retention.ms'), '2000')
   await verb(world, 'failover')
   // This node's default stays an override: the brokers that lead the topic now can have another default.
-  deepEqual(Object.fromEntries(topicOf(world).configs), { 'max.message.bytes': '1048588', 'retention.ms': '2000' })
+  deepEqual(Object.fromEntries(topicOf(world).configs), {
+    'max.message.bytes': '1048588',
+    'retention.bytes': '-1',
+    'retention.ms': '2000',
+  })
   equal(world.engine.fences.trueConfigs(topicId), undefined)
   await world.engine.stop()
 })

@@ -184,6 +184,8 @@ function showStatus(world: EngineWorld, remote: EngineWorld): void {
 
 test('a chain is told on by who mirrors a mirror, and configs come from what is published', async () => {
   const first = await mirroring()
+  first.source.topics.get('orders')?.configs.set('retention.ms', { value: '1000', overridden: true })
+  for (let period = 0; period < 100; period++) await publishes(first)
   const second = new EngineWorld()
   await second.start()
   second.source.clusterId = 'destination-cluster'
@@ -204,7 +206,11 @@ test('a chain is told on by who mirrors a mirror, and configs come from what is 
     orders(second).chain.map(({ clusterId }) => clusterId),
     ['destination-cluster', 'source-cluster'],
   )
-  deepEqual(Object.fromEntries(second.cluster.topicNamed('orders')?.configs ?? []), {}, 'not the parked -1')
+  deepEqual(
+    Object.fromEntries(second.cluster.topicNamed('orders')?.configs ?? []),
+    { 'retention.ms': '1000' },
+    'not the parked -1',
+  )
   await first.engine.stop()
   await second.engine.stop()
 })

@@ -10,6 +10,7 @@ type Prompt = (rows: readonly AlterRow[], options: MirrorActionOptions & { link:
 const promote: Prompt = (rows, { link }) => [
   `Promoting ${counted(rows.length, 'mirror topic')} of link "${link}":`,
   `mirroring stops permanently once the lag is 0 (${lagText(rows)} behind now).`,
+  retentionText(rows),
 ]
 
 const failover: Prompt = (rows, { link, keepRetention }) => {
@@ -18,7 +19,6 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
   const others = rows.length - mirrors.length
   const ageMs = rows.flatMap(row => row.group_offsets ?? []).reduce((max, group) => Math.max(max, group.age_ms ?? 0), 0)
   const transactions = sum(mirrors.map(row => row.open_transactions))
-  const bytes = keepRetention ? 0 : sum(mirrors.map(row => row.retention_bytes_at_risk))
   return [
     mirrors.length > 0 &&
       `Failing over ${counted(mirrors.length, 'mirror topic')} of link "${link}": mirroring stops permanently.`,
@@ -26,7 +26,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
     ageMs > 0 && `Group offsets are up to ${timeText(ageMs)} old.`,
     transactions > 0 && `${counted(transactions, 'open transaction')} will be aborted.`,
-    bytes > 0 && `${byteText(bytes)} of old data will soon be deleted by the restored retention.`,
+    !keepRetention && retentionText(mirrors),
   ]
 }
 
@@ -37,6 +37,7 @@ const reverse: Prompt = (rows, { link }) => {
     `is 0 (${lagText(rows)} behind now). This cluster then accepts them.`,
     transactions > 0 &&
       `${counted(transactions, 'open transaction')} at the source will be aborted unless completed in time.`,
+    retentionText(rows),
   ]
 }
 
@@ -59,6 +60,11 @@ export const PROMPTS: Partial<Record<MirrorAction, Prompt>> = {
 }
 
 const sum = (values: readonly (number | null)[]): number => values.reduce<number>((all, one) => all + (one ?? 0), 0)
+
+function retentionText(rows: readonly AlterRow[]): string | false {
+  const bytes = sum(rows.map(row => row.retention_bytes_at_risk))
+  return bytes > 0 && `${byteText(bytes)} of old data will soon be deleted by the restored retention.`
+}
 
 function lagText(rows: readonly AlterRow[]): string {
   const lags = rows.flatMap(row => row.mirror_lags.map(({ lag }) => lag))

@@ -36,7 +36,10 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     run('producers', 'WARNING', async () => checkProducers(await preview)),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => checkGroups(link, await preview)),
     run('transactions', 'WARNING', () => checkTransactions(link)),
-    run('configs', 'FAILED', () => checkConfigs(link)),
+    run('configs', 'FAILED', async () => [
+      ...(await checkConfigs(link)),
+      ...checkRetention(await preview.catch(() => [])),
+    ]),
     run('acls', 'WARNING', async () => checkAcls(link, await acls)),
     run('users', 'WARNING', async () => checkUsers(link, await acls)),
     ...(request.blockWrites
@@ -161,6 +164,17 @@ async function checkTransactions({ mirrors, source, signal }: CheckedLink): Prom
     })
   })
   return (await Promise.all(byTopic)).flat()
+}
+
+function checkRetention(preview: readonly AlterMirrorRow[]): Finding[] {
+  return preview.flatMap(({ mirrorTopicName: topic, errorCode, retentionBytesAtRisk: bytes }) => {
+    if (errorCode !== null || bytes === 0) return []
+    return finding(
+      'WARNING',
+      topic,
+      `Retention deletes ${bytes ?? 'an unknown number of'} bytes of old data soon after the cutover.`,
+    )
+  })
 }
 
 /** Topics with the same difference share a finding. Different defaults are usual between clusters and versions. */

@@ -11,10 +11,12 @@ import { Phases } from '../../state/phases.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/records/state-key.ts'
+import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
-import { failOverMirror } from '../mirrors/failover-mirror.ts'
+import { failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
+import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
 type Context = StopContext & Pick<OperationContext, 'journal' | 'operations' | 'incidents' | 'chains' | 'reconcile'>
 
@@ -39,6 +41,7 @@ export async function deleteLink(
     .map(({ mirrorTopic }) => mirrorTopic)
   if (stranded.length > 0)
     warnings.push(`Records of ${listed(stranded)} are stranded at the source. Without the link, nothing reports them.`)
+  if (!keepsRetention(context, link, {})) warnings.push(...(await retentionWarnings(context, link, open)))
   if (options.validateOnly) return { failedOver: open, warnings }
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
@@ -47,6 +50,18 @@ export async function deleteLink(
   await finishLinkDeletion(context, link.linkId)
   await context.reconcile()
   return { failedOver: open, warnings }
+}
+
+async function retentionWarnings(context: Context, link: LinkRecord, topics: readonly string[]): Promise<string[]> {
+  await readSourceRetention(context, link, topics)
+  const mirrors = topics.flatMap(topic => context.desired.mirror(link.linkId, topic) ?? []).filter(holdsSourceLog)
+  const risks = await mapAll(mirrors, async mirror => (await retentionAtRisk(context, mirror)).retentionBytesAtRisk)
+  const bytes = risks.reduce((sum: number, one) => sum + (one ?? 0), 0)
+  const unknown = mirrors.filter((_, index) => risks[index] === undefined).map(({ mirrorTopic }) => mirrorTopic)
+  return [
+    ...(bytes > 0 ? [`Retention deletes ${bytes} bytes of old data soon after the failover.`] : []),
+    ...(unknown.length > 0 ? [`The data that retention deletes from ${listed(unknown)} is unknown.`] : []),
+  ]
 }
 
 /** Everything from the durable intent on; repeated after a crash until the link is gone. */

@@ -15,7 +15,8 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
-import { failOverMirror, previewFailover } from './failover-mirror.ts'
+import { readSourceRetention } from '../stop/stop-retention.ts'
+import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
 import { pauseMirror, previewPause } from './pause-mirror.ts'
 import { assertAllPromotable, groupsOfMirrors, previewPromote, promoteMirror } from './promote-mirror.ts'
@@ -47,7 +48,12 @@ export async function alterMirrors(
   fits?.catch(() => {})
   const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
   const plan = { ...request, phases: new Phases(context.clock), joinUnit, fits }
-  const report = await work.prepare?.[request.validateOnly ? 'preview' : 'run'](context, link, topics)
+  const [report] = await Promise.all([
+    work.prepare?.[request.validateOnly ? 'preview' : 'run'](context, link, topics),
+    request.verb === 'failover' &&
+      !keepsRetention(context, link, request) &&
+      readSourceRetention(context, link, topics),
+  ])
   const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
     const id = { linkId: link.linkId, mirrorTopic }
     const result = await outcome(context, id, plan)

@@ -14,14 +14,8 @@ import { withHistory } from '../../state/transition.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
 import { collidingProducers, unprotectedProducers } from '../stop/reset-producers.ts'
-import {
-  openEndingLogs,
-  retentionAtRisk,
-  type StopContext,
-  type StopStep,
-  stopMirror,
-  stopPoint,
-} from '../stop/stop-mirror.ts'
+import { openEndingLogs, type StopContext, type StopStep, stopMirror, stopPoint } from '../stop/stop-mirror.ts'
+import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { awaitClosedSource, type TakeOver, withdrawalOutlook, withdrawReverse } from './withdraw-reverse.ts'
 
 type Context = StopContext & Pick<OperationContext, 'operations' | 'incidents'>
@@ -87,7 +81,11 @@ async function giveUp(
   return { partitions: [], openTransactions: 0 }
 }
 
-const keepsRetention = ({ desired }: Context, { linkId }: MirrorId, { keepRetention }: FailoverOptions) => {
+export const keepsRetention = (
+  { desired }: Pick<Context, 'desired'>,
+  { linkId }: Pick<MirrorId, 'linkId'>,
+  { keepRetention }: MirrorActionOptions<'failover'>,
+): boolean => {
   const link = desired.link(linkId)
   return keepRetention ?? (link ? new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover') : false)
 }
@@ -151,8 +149,8 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     warnings.push(`this node must first take over the leadership of the topic. If that fails, ${unprotected}`)
   const { partitions: rows, ...result } = resultOf(points, endOffsets)
   const waiting = rows.map(row => ({ ...row, waitingFor: outlook?.obstacles.get(row.partition) ?? null }))
-  const retention = keeps ? { retentionBytesAtRisk: 0 } : await retentionAtRisk(context, record)
-  return { ...result, partitions: waiting, warnings, ...retention }
+  const preview = { ...result, partitions: waiting, warnings }
+  return keeps ? { ...preview, retentionBytesAtRisk: 0 } : await withRetentionAtRisk(context, record, preview)
 }
 
 /** Durable before anything happens: from here on the mirror is never fetched again, whatever dies. */

@@ -5,7 +5,7 @@ import { linkError } from '../../api/errors.ts'
 import { parseStartOffsetSpec } from '../../config/config-values.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
-import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
+import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/index.ts'
 import { checkedChain } from '../../remote/status/chain-rules.ts'
 import { type MirrorChain, trueConfigs } from '../../remote/status/source-chain.ts'
@@ -115,7 +115,8 @@ function copyConfigs(
   configs: LinkConfigs,
   { described, view, topic }: DiscoveredTopic,
 ): { overrides: Map<string, string>; warnings: readonly string[] } {
-  const atSource = new Map([...described, ...(trueConfigs(view, topic) ?? [])])
+  // An unknown retention starts as the fence's, which is unlimited.
+  const atSource = new Map([...described, ...withoutWriteFence(described, trueConfigs(view, topic))])
   const { destination, topicConfigs } = context
   const isKnown = (key: string) => destination.defaultTopicConfig(key) !== undefined
   const { values, warnings } = translateTopicConfigs(atSource, copiedTopicConfigs(configs), isKnown)

@@ -13,11 +13,21 @@ import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look.ts'
 import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
 import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
+import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import type { JoinUnit } from './join-unit.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'changes' | 'linkChanges' | 'operations' | 'destination' | 'clock' | 'logger' | 'runtime' | 'reconcile'
+  | 'desired'
+  | 'changes'
+  | 'linkChanges'
+  | 'operations'
+  | 'destination'
+  | 'topicConfigs'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'reconcile'
 >
 
 const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records stay at the source.'
@@ -62,7 +72,8 @@ export async function assertAllPromotable(context: Context, linkId: Uuid, topics
 
 /** What a promote would wait for now; changes nothing. */
 export async function previewPromote(context: Context, id: MirrorId): Promise<VerbResult> {
-  return resultOf(await assertPromotable(context, id))
+  const check = await assertPromotable(context, id)
+  return await withRetentionAtRisk(context, check.record, resultOf(check))
 }
 
 /**

@@ -18,11 +18,20 @@ import { type MirrorRecord, newReversal } from '../../state/records/mirror-recor
 import { lookAtMirror } from '../../tasks/promotion/mirror-look.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
 import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
+import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { type JoinUnit, unitIdOf } from './join-unit.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'changes' | 'operations' | 'destination' | 'reverseTransactionWaitMs' | 'clock' | 'runtime'
+  | 'desired'
+  | 'changes'
+  | 'operations'
+  | 'destination'
+  | 'topicConfigs'
+  | 'logger'
+  | 'reverseTransactionWaitMs'
+  | 'clock'
+  | 'runtime'
 >
 
 export interface ReverseOptions {
@@ -61,7 +70,8 @@ export async function reverseMirror(
 
 /** What would be waited for, and which transactions end or are aborted; changes nothing. */
 export async function previewReverse(context: Context, id: MirrorId): Promise<VerbResult> {
-  return (await assertReversible(context, id)).result
+  const { record, result } = await assertReversible(context, id)
+  return await withRetentionAtRisk(context, record, result)
 }
 
 /**

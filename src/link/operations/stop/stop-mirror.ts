@@ -5,7 +5,6 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { retentionLimits } from '../../../core/retention-limits.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { beginLog } from '../../mirror/partition/partition-pipeline.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
@@ -22,6 +21,7 @@ import {
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { type OpenedLog, resetProducers, unprotectedProducers } from './reset-producers.ts'
+import { protectRetention, retentionAtRisk } from './stop-retention.ts'
 
 export type StopContext = Pick<
   OperationContext,
@@ -145,8 +145,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
     )
 
   await phase.begin('keep retention')
-  const { stopping: accepted } = context.changes.current(id)
-  if (accepted?.keepsRetention) await keepRetention(context, topicId)
+  await protectRetention(context, context.changes.current(id))
 
   await phase.begin('record the handover')
   const plan = brokerFence(context.destination)?.plan(topicId) ?? ''
@@ -188,30 +187,6 @@ async function makeDurable(
     if (opened.log.ledBy === 'node') await opened.log.flush()
     await replicated(context, opened, phase)
   })
-}
-
-/**
- * The bytes that the topic's own retention deletes once the mirror has stopped. After a long outage of the source, that
- * can be the whole topic. Absent if a log is unavailable, which must not fail a failover.
- */
-export async function retentionAtRisk(
-  { destination, topicConfigs, logger }: Pick<OperationContext, 'destination' | 'topicConfigs' | 'logger'>,
-  { topicId, mirrorTopic, startOffsets }: MirrorRecord,
-): Promise<Pick<StopReport, 'retentionBytesAtRisk'>> {
-  const limits = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
-  try {
-    const bytes = await mapAll([...startOffsets.keys()], async partition => {
-      const log = await destination.openNodeLog(topicId, partition)
-      return await log.retentionBytesAtRisk(limits)
-    })
-    return { retentionBytesAtRisk: bytes.reduce((sum, one) => sum + one, 0) }
-  } catch (error) {
-    logger.warn('could not measure the data that retention will delete', {
-      topic: mirrorTopic,
-      error: messageOf(error),
-    })
-    return {}
-  }
 }
 
 /** The logs of the partitions that still belong to the mirror, wherever they are led. */
@@ -284,15 +259,6 @@ async function recordHandOver(
 function overlaps(stopPoints: readonly StopPointRecord[]): string {
   const ids = [...new Set(stopPoints.flatMap(({ overlappingProducerIds }) => overlappingProducerIds))]
   return ids.length === 0 ? '' : `; producers on both clusters may use the same id (${ids.slice(0, 20).join(', ')})`
-}
-
-/** Before the fence drops, or retention could be first. Whoever wants the old values back removes the overrides. */
-async function keepRetention({ topicConfigs }: StopContext, topicId: MirrorRecord['topicId']): Promise<void> {
-  const wanted = ['retention.ms', 'retention.bytes'].filter(key => {
-    const config = topicConfigs.of(topicId, key)
-    return config !== undefined && config.value !== '-1'
-  })
-  if (wanted.length > 0) await topicConfigs.alter(topicId, new Map(wanted.map(key => [key, '-1'])))
 }
 
 /** Once: what was recorded before a crash stays, since nothing has been mirrored after it. */

@@ -162,7 +162,10 @@ export interface MirrorRecord {
   /** Index = partition. Resolved once, at creation. */
   readonly startOffsets: readonly number[]
   readonly stopPoints: readonly StopPointRecord[]
-  /** Overrides that the topic is meant to have by keys that the write fence has values of its own for. */
+  /**
+   * Overrides that the topic is meant to have by keys that the write fence has values of its own for. In standalone
+   * mode, the retention that it inherited when that equalled the source's.
+   */
   readonly trueConfigs: ReadonlyMap<string, string>
   readonly history: readonly StateChange[]
 }

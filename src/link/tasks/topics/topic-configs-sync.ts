@@ -1,6 +1,6 @@
 /** TopicConfigsSync: the configs that a link owns stay equal to the source's, local changes are undone. Run by the link runtime. */
 import type { TaskError } from '../../api/statuses.ts'
-import { sourceKeysOf, translateTopicConfigs } from '../../config/translate-topic-configs.ts'
+import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -40,8 +40,7 @@ export async function syncTopicConfigs(
       const described = bySource.get(record.sourceTopic)
       // Gone here meanwhile, or there: that is for others to tell.
       if (!described || !destination.topicById(record.topicId) || !isMirrored(record)) return
-      const published = trueConfigs(record)
-      const configs = published ? new Map([...described, ...published]) : described
+      const configs = withoutWriteFence(described, trueConfigs(record))
       const isKnown = (key: string): boolean => parts.topicConfigs.of(record.topicId, key) !== undefined
       const translation = translations.get(configs) ?? translateTopicConfigs(configs, parts.owned, isKnown)
       translations.set(configs, translation)

@@ -1,0 +1,98 @@
+/** The retention that a topic has once its mirror stops, and the data that it then deletes. */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { RETENTION_KEYS, retentionLimits } from '../../../core/retention-limits.ts'
+import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
+import { trueConfigs } from '../../remote/status/source-chain.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { withDeadline } from '../../state/deadline.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
+import type { VerbResult } from './mirror-positions.ts'
+
+type Context = Pick<OperationContext, 'destination' | 'topicConfigs' | 'logger'>
+
+/** A source that has not responded by then counts as dead. */
+const SOURCE_MS = 800
+
+/**
+ * Reads the source's retention before a failover. It may have grown since the last sync, which skips paused mirrors. It
+ * never fails the failover, which then relies on the synced values.
+ */
+export async function readSourceRetention(
+  context: Pick<OperationContext, 'desired' | 'topicConfigs' | 'runtime' | 'clock' | 'logger'>,
+  { linkId }: LinkRecord,
+  topics: readonly string[],
+): Promise<void> {
+  const { source, status, health } = context.runtime(linkId) ?? {}
+  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
+  if (!source || !status || health?.state === 'FAILED' || health?.state === 'UNAVAILABLE' || mirrors.length === 0)
+    return
+  const names = mirrors.map(({ sourceTopic }) => sourceTopic)
+  try {
+    const [described, view] = await withDeadline(context.clock, SOURCE_MS, signal =>
+      Promise.all([source.describeTopicConfigs(names, signal, RETENTION_KEYS), status.recent()]),
+    )
+    for (const { topicId, sourceTopic: name, sourceTopicId } of mirrors) {
+      const published = trueConfigs(view, { name, topicId: sourceTopicId })
+      const configs = withoutWriteFence(described.get(name) ?? new Map(), published)
+      const { values } = translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true)
+      context.topicConfigs.readForStop(topicId, values)
+    }
+  } catch (error) {
+    context.logger.info('a failover relies on the last synced retention', { error: messageOf(error) })
+  }
+}
+
+/** Runs before the fence drops, or retention could be first. */
+export async function protectRetention({ topicConfigs }: Context, record: MirrorRecord): Promise<void> {
+  const overrides = topicConfigs.retentionOverrides(record)
+  for (const key of record.stopping?.keepsRetention ? RETENTION_KEYS : []) {
+    const config = topicConfigs.of(record.topicId, key)
+    const isUnlimited = config?.value === '-1' && (config.overridden || !topicConfigs.needsOverride(key, '-1'))
+    if (config && !isUnlimited) overrides.set(key, '-1')
+  }
+  if (overrides.size > 0) await topicConfigs.alter(record.topicId, overrides)
+}
+
+/**
+ * The bytes that the topic's own retention deletes once the mirror has stopped. After a long outage of the source, that
+ * can be the whole topic. Absent if a log is unavailable, which must not fail a failover.
+ */
+export async function retentionAtRisk(
+  { destination, topicConfigs, logger }: Context,
+  record: MirrorRecord,
+): Promise<Pick<AlterMirrorRow, 'retentionBytesAtRisk'>> {
+  const { topicId, mirrorTopic, startOffsets } = record
+  const overrides = topicConfigs.retentionOverrides(record)
+  const limits = retentionLimits(key => overrides.get(key) ?? topicConfigs.of(topicId, key)?.value)
+  if (limits.retentionMs < 0 && limits.retentionBytes < 0) return { retentionBytesAtRisk: 0 }
+  try {
+    const bytes = await mapAll([...startOffsets.keys()], async partition => {
+      const log = await destination.openNodeLog(topicId, partition)
+      return await log.retentionBytesAtRisk(limits)
+    })
+    return { retentionBytesAtRisk: bytes.reduce((sum, one) => sum + one, 0) }
+  } catch (error) {
+    logger.warn('could not measure the data that retention will delete', {
+      topic: mirrorTopic,
+      error: messageOf(error),
+    })
+    return {}
+  }
+}
+
+/** Adds the bytes at risk to the result of a dry run, or a warning that they are unknown. */
+export async function withRetentionAtRisk(
+  context: Context,
+  record: MirrorRecord,
+  result: VerbResult,
+): Promise<VerbResult> {
+  const risk = await retentionAtRisk(context, record)
+  if (risk.retentionBytesAtRisk !== undefined) return { ...result, ...risk }
+  const warning = `The data that retention will delete from "${record.mirrorTopic}" is unknown, because no available Lockstep node leads one of its partitions.`
+  return { ...result, warnings: [...(result.warnings ?? []), warning] }
+}

@@ -1,0 +1,98 @@
+/** A stop never applies a shorter retention than the source's unless the link asks for that, and dry runs show the bytes at risk. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { withoutWriteFence } from '../config/translate-topic-configs.ts'
+import { batchAt, EngineWorld, linkRequest, mirrorRequest } from '../fakes/engine-world.ts'
+
+const WEEK = '604800000'
+const fence = new Map([
+  ['max.message.bytes', '78'],
+  ['retention.ms', '-1'],
+])
+
+async function mirroring(t: TestContext, { joined = false, link = {}, atSource = WEEK as string | null } = {}) {
+  const world = new EngineWorld()
+  if (joined) world.cluster.fence.park(fence)
+  await world.start()
+  t.after(() => world.engine.stop())
+  await world.engine.createLink(linkRequest('west', link), { validateOnly: false, validateLink: true })
+  const source = world.source.addTopic('orders', 1)
+  const setAtSource = (value: string | null) => source.configs.set('retention.ms', { value, overridden: false })
+  setAtSource(atSource)
+  source.partitions[0]?.append(batchAt(0, 3))
+  await world.engine.createMirror('west', mirrorRequest('orders'))
+  await world.mirrorAll()
+  const topic = world.cluster.topicNamed('orders')
+  ok(topic)
+  for (const log of topic.logs) log.bytesAtRisk = 1000
+  const act = async (action: 'failover' | 'promote' | 'pause', validateOnly = false) => {
+    const [row] = await world.engine.alterMirrors('west', action, { selection: { names: ['orders'] }, validateOnly })
+    equal(row?.errorMessage, null)
+    return row
+  }
+  return { world, setAtSource, act, override: () => topic.configs.get('retention.ms') }
+}
+
+for (const joined of [false, true]) {
+  const mode = joined ? 'joined' : 'standalone'
+
+  test(`${mode}: a failover applies the retention that the source got while the mirror was paused`, async t => {
+    const { setAtSource, act, override } = await mirroring(t, { joined })
+    await act('pause')
+    equal((await act('failover', true))?.retentionBytesAtRisk, 1000)
+    setAtSource('-1')
+    equal((await act('failover', true))?.retentionBytesAtRisk, 0)
+    await act('failover')
+    equal(override(), '-1')
+  })
+
+  test(`${mode}: a link that does not sync retention gets this cluster's default`, async t => {
+    const link = { 'topic.config.sync.include': 'delete.retention.ms' }
+    const { act, override } = await mirroring(t, { joined, link, atSource: '-1' })
+    equal((await act('failover'))?.retentionBytesAtRisk, 1000)
+    equal(override(), undefined)
+  })
+
+  test(`${mode}: the dry runs of a promote and of a link deletion show the bytes at risk`, async t => {
+    const { world, act } = await mirroring(t, { joined })
+    equal((await act('promote', true))?.retentionBytesAtRisk, 1000)
+    const { warnings } = await world.engine.deleteLink('west', { force: true, validateOnly: true })
+    match(warnings.join(), /Retention deletes 1000 bytes/)
+  })
+}
+
+test('standalone: a default that was shortened while the source was down does not apply', async t => {
+  const { world, act, override } = await mirroring(t)
+  equal(override(), undefined)
+  world.source.failure = { failure: 'tcp', message: 'refused' }
+  world.cluster.defaultConfigs.set('retention.ms', '3600000')
+  await world.start()
+  await act('failover')
+  equal(override(), WEEK)
+})
+
+test("joined: a retention that the source never reported becomes unlimited, not the brokers' default", async t => {
+  const { act, override } = await mirroring(t, { joined: true, atSource: null })
+  equal((await act('failover', true))?.retentionBytesAtRisk, 0)
+  await act('failover')
+  equal(override(), '-1')
+})
+
+test('the defaults that a node of the source publishes for its mirror are not trusted', () => {
+  const override = (value: string) => ({ value, overridden: true })
+  const inherited = (value: string) => ({ value, overridden: false })
+  const atBroker = new Map([
+    ['max.message.bytes', override('78')],
+    ['retention.ms', override('-1')],
+    ['delete.retention.ms', inherited('999')],
+  ])
+  const published = new Map([
+    ['max.message.bytes', override('5000')],
+    ['retention.ms', inherited(WEEK)],
+    ['delete.retention.ms', inherited('86400000')],
+  ])
+  deepEqual(Object.fromEntries(withoutWriteFence(atBroker, published)), {
+    'max.message.bytes': override('5000'),
+    'delete.retention.ms': inherited('999'),
+  })
+})
