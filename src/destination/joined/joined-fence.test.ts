@@ -266,6 +266,14 @@ test('a failover cancels an unfinished copy to a node before it reassigns the pa
   deepEqual(cluster.commands.slice(0, 3), ['orders-0 to its former replicas', 'orders-0 to 1,2', 'orders-1 to 2,1'])
 })
 
+test('a failover cancels a pending addition of which only one broker has caught up', async () => {
+  const { cluster, fence } = scene()
+  Object.assign(cluster.topics.get('orders')?.[0] ?? {}, { leader: 1, isr: [1, 2], addingReplicas: [2, 1001] })
+  await fence.release(request(fence, { verb: 'failover' }))
+  const commands = cluster.commands.filter(command => command.startsWith('orders-0'))
+  deepEqual(commands, ['orders-0 to its former replicas', 'orders-0 to 1', 'orders-0 to 1,2'])
+})
+
 for (const count of [1, 20])
   test(`fencing ${count} topics takes 3 controller requests, and releasing them takes 4`, async () => {
     const { cluster, fence } = scene({ security: { allowsIfNoAcl: true } })

@@ -13,6 +13,7 @@ import type { ReleaseOutlook, ReleaseRequest } from '../../link/ports/index.ts'
 import type { ClusterCommands, Reassignment } from '../../metadata/cluster-commands.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { ConfigResourceType, configOverrides, type TopicImage } from '../../metadata/metadata-image.ts'
+import { blocksHandover } from '../../metadata/placement/reassignment.ts'
 import { isCordoned } from '../../metadata/placement/usable-brokers.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { ReplicaSet } from '../../replica/replica-set.ts'
@@ -94,8 +95,8 @@ export class TopicRelease {
       const obstacle = obstacleOf(standing, verb, minIsr)
       if (obstacle !== undefined) throw new Error(`partition ${standing.partition}: ${obstacle}`)
     }
-    await this.#cancelCopies(this.#topic(topicId) ?? topic, ours)
-    const cordoned = await this.#moveToBrokers(topic, ours, verb)
+    const remaining = await this.#cancelCopies(this.#topic(topicId) ?? topic, ours)
+    const cordoned = await this.#moveToBrokers(topic, remaining, verb)
     const standings = this.#standings(this.#topic(topicId) ?? topic, plan)
     const pending = standings.filter(({ isOurs }) => isOurs)
     if (pending.length > 0)
@@ -112,13 +113,19 @@ export class TopicRelease {
   /**
    * A reassignment that only removes replicas inherits the adding replicas of a pending one, and the controller can
    * wait for them. So copies that the handover does not need are cancelled first, such as an unfinished one to a node.
+   * Resolves to the standings without the brokers whose copies were cancelled with them. `grow` adds those again.
    */
-  async #cancelCopies({ name: topic, partitions }: TopicImage, standings: readonly PartitionStanding[]): Promise<void> {
-    const copying = standings.filter(({ partition, inSync }) => {
-      const adding = partitions[partition]?.addingReplicas ?? []
-      return adding.length > 0 && !adding.some(id => inSync.includes(id))
+  async #cancelCopies(
+    { name: topic, partitions }: TopicImage,
+    standings: readonly PartitionStanding[],
+  ): Promise<PartitionStanding[]> {
+    const addingTo = (partition: number): readonly number[] => partitions[partition]?.addingReplicas ?? []
+    const copying = new Set(standings.filter(({ partition, inSync }) => blocksHandover(addingTo(partition), inSync)))
+    await this.#reassign([...copying].map(({ partition }) => ({ topic, partition, replicas: null })))
+    return standings.map(standing => {
+      const cancelled = copying.has(standing) ? addingTo(standing.partition) : []
+      return { ...standing, inSync: standing.inSync.filter(id => !cancelled.includes(id)) }
     })
-    await this.#reassign(copying.map(({ partition }) => ({ topic, partition, replicas: null })))
   }
 
   /** Kafka 4.3.2 and later reject an assignment that names a cordoned broker. A failover then leaves that broker out. */

@@ -59,3 +59,7 @@ export function mayCancel(image: MetadataImage, { isr, addingReplicas }: Partiti
   const brokers = isr.filter(id => isJavaBroker(image, id))
   return brokers.length === 0 || brokers.some(id => !addingReplicas.includes(id))
 }
+
+/** True if pending additions would hold up a reassignment to the `inSync` brokers, and one of those survives their cancellation. */
+export const blocksHandover = (addingReplicas: readonly number[], inSync: readonly number[]): boolean =>
+  addingReplicas.some(id => !inSync.includes(id)) && inSync.some(id => !addingReplicas.includes(id))

@@ -6,10 +6,13 @@ import { messageOf } from '../../core/errors.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import type { AclEntry } from '../../metadata/acl.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
+import { blocksHandover } from '../../metadata/placement/reassignment.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
 import { OffsetCommitApi } from '../../protocol/messages/08-offset-commit.ts'
 import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
 import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
 import { AlterPartitionReassignmentsApi } from '../../protocol/messages/45-alter-partition-reassignments.ts'
+import { ListPartitionReassignmentsApi } from '../../protocol/messages/46-list-partition-reassignments.ts'
 import { checkCall, checkResult, type HostCluster, transientError } from './host-cluster.ts'
 import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
 import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
@@ -21,6 +24,7 @@ const CONFIG_DELETE = 1
 /** Resolves to warnings once the controller has removed the fence. */
 export async function releaseTopic(cluster: HostCluster, state: DesiredState, plan: TopicPlan): Promise<string[]> {
   const { name } = plan.topic
+  await cluster.retrying(() => cancelCopies(cluster, plan))
   // A reassignment to in-sync replicas completes at once. One that names a lagging replica would wait for it.
   await cluster.retrying(() => reassign(cluster, name, plan.inSync))
   await cluster.retrying(() => requireAssignment(cluster, plan))
@@ -45,6 +49,21 @@ export function awaitWritable(cluster: HostCluster, { topic: { name }, acls }: T
       if (await hasFence(broker))
         throw transientError(`broker ${broker} is behind on metadata and has not removed the write fence`)
   })
+}
+
+/** A reassignment that only removes replicas inherits the adding replicas of a pending one, and would wait for them. */
+async function cancelCopies(cluster: HostCluster, { topic: { name }, inSync }: TopicPlan): Promise<void> {
+  const topics = [{ name, partitionIndexes: [...inSync.keys()] }]
+  const pending = await cluster.send('any', ListPartitionReassignmentsApi, { topics })
+  checkResult(pending, 'list the pending reassignments')
+  const partitions = pending.topics
+    .flatMap(topic => topic.partitions)
+    .filter(({ partitionIndex, addingReplicas }) => blocksHandover(addingReplicas, inSync[partitionIndex] ?? []))
+    .map(({ partitionIndex }) => ({ partitionIndex, replicas: null }))
+  if (partitions.length === 0) return
+  const response = await cluster.send('any', AlterPartitionReassignmentsApi, { topics: [{ name, partitions }] })
+  for (const result of [response, ...response.responses.flatMap(topic => topic.partitions)])
+    if (result.errorCode !== ErrorCode.NO_REASSIGNMENT_IN_PROGRESS) checkResult(result, 'cancel a pending reassignment')
 }
 
 async function reassign(cluster: HostCluster, name: string, assignment: TopicPlan['replicas']): Promise<void> {
