@@ -1,6 +1,7 @@
 /**
  * Two Lockstep nodes, three Kafka brokers and a source under load go through seeded faults (test/chaos/faults.ts).
  * No broker loses a committed byte, every replica ends equal to the source, and promotion harms no producer.
+ * No mirror stays behind its source while a node reports it as healthy.
  */
 
 import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert/strict'
@@ -11,6 +12,7 @@ import { ChaosNode } from '../../chaos/chaos-node.ts'
 import { CommittedBytes, frequentCheckpoints, logBytes } from '../../chaos/committed-bytes.ts'
 import { nextFaults, snapshotWhileFrozen } from '../../chaos/faults.ts'
 import { checkHostProducers, startHostProducers } from '../../chaos/host-producers.ts'
+import { StatusWatch } from '../../chaos/status-watch.ts'
 import { eventually } from '../../eventually.ts'
 import type { LockstepNode } from '../../lockstep-process.ts'
 import { Opened } from '../../opened.ts'
@@ -165,6 +167,11 @@ test('after random faults, no replica has lost a committed record and the mirror
   }
   const committed = new CommittedBytes(world.cluster.brokers, [...crashTopics.all, '__lockstep_state'])
   const intruder = new Intruder()
+  const statusWatch = new StatusWatch(
+    { there, brokers: world.cluster.brokers, nodes, link: link.name },
+    crashTopics.all,
+  )
+  t.after(() => statusWatch.stop())
   readers = await ChaosReaders.start(here.driver, [...nodes, world.cluster].map(({ bootstrap }) => bootstrap).join())
   const kinds = Map.groupBy(await injectFaults(load, committed, random), kind => kind)
   t.diagnostic(Array.from(kinds, ([kind, { length }]) => `${kind}: ${length}`).join(', '))
@@ -181,6 +188,9 @@ test('after random faults, no replica has lost a committed record and the mirror
     await assertEqualTopics({ source: there, mirror, replicas: [...others, ...[1, 2, 3].map(replica)] }, topic)
     await eventually(async () => strictEqual((await at.describe(topic)).mirror_status, 'ACTIVE'))
   }
+  const { caughtUp, reportedBehind } = await statusWatch.stop()
+  ok(caughtUp > 0, "the status check never found the source's records on the brokers")
+  t.diagnostic(`status checks: ${caughtUp} caught up, ${reportedBehind} behind and reported so`)
   for (const node of nodes)
     await eventually(async () => {
       const placement = (await node.rest.call('GET', '/placement')) as { readonly foreign_partitions: unknown }
