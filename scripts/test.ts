@@ -1,58 +1,34 @@
 /** The one test runner, called by `npm test` and `npm run check`: static checks, unit tests, then suites, with one closing summary. */
-import { globSync } from 'node:fs'
-import { basename, resolve } from 'node:path'
+import { globSync, readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { run } from 'node:test'
-import { spec } from 'node:test/reporters'
+import { spec, type TestEvent } from 'node:test/reporters'
 import { parseArgs } from 'node:util'
+import { commitOfBuild } from '../src/node/version.ts'
 import { missingForSuites } from '../test/requirements.ts'
-
-type RunOptions = NonNullable<Parameters<typeof run>[0]>
+import {
+  allSuites,
+  chooseGroup,
+  fileOf,
+  labelOf,
+  longestFirst,
+  type PlannedSuite,
+  QUICK_SET,
+  ROTATING,
+  rotationGroups,
+  SHORT_FORMS,
+  suitesOfCi,
+  totalSeconds,
+} from '../test/runner/suite-plan.ts'
+import { hasIdleCore, runPool } from '../test/runner/suite-pool.ts'
+import { durationLine, recordSeconds, secondsOf } from '../test/runner/suite-seconds.ts'
 
 /** Suites are processes; two at a time keep a two-core machine busy without starving real brokers. */
 const SUITE_CONCURRENCY = 2
 const SUITE_TIMEOUT_MS = 8 * 60_000
 /** A unit test that takes this long hangs. */
 const UNIT_TIMEOUT_MS = 60_000
-
-/** The end-to-end suites of a plain `npm test`. They need nothing but Node. */
-const SHORT_SET = [
-  'distribution/documents',
-  'failback/restore',
-  'failback/reverse',
-  'interfaces/command-results',
-  'interfaces/rest-contract-plain',
-  'storage/faults',
-].map(name => `test/suites/${name}.suite.ts`)
-
-/** Left to `npm run test:long`: runs at scale, kill loops, and repeats with another Kafka version or cluster shape. */
-const LONG_SET = [
-  'broker/broker-crashes',
-  'broker/many-partitions',
-  'failback/failback',
-  'failback/failback-from-joined',
-  'failback/failback-joined',
-  'failback/failback-to-joined',
-  'failover/migration-full',
-  'failover/promote-joined',
-  'failover/promote-kafka-3',
-  'failover/rehearsals',
-  'joined/joined-chaos',
-  'joined/joined-many-partitions',
-  'joined/joined-placement-kafka-3',
-  'joined/joined-rolling',
-  'mirroring/incidents-kafka-3',
-  'mirroring/kill-loop',
-  'mirroring/kill-loop-kafka-3',
-  'mirroring/many-topics',
-  'mirroring/many-topics-kafka-3',
-  'mirroring/mirror-kafka-3',
-  'mirroring/shapes-joined-kafka-3',
-  'sources/old-sources',
-  'sources/source-brokers-kafka-3',
-  'sync/auto-create-kafka-3',
-  'sync/group-sync-kafka-3',
-  'sync/share-group-sync-joined',
-].map(name => `test/suites/${name}.suite.ts`)
+const STAGES = ['check', 'unit', 'suites']
 
 /** What the process of each suite says at its end; figures that a test tells are shown. */
 const COUNT = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/
@@ -63,32 +39,35 @@ const { values, positionals } = parseArgs({
     concurrency: { type: 'string' },
     all: { type: 'boolean' },
     long: { type: 'boolean' },
+    short: { type: 'boolean' },
+    list: { type: 'boolean' },
+    record: { type: 'string' },
   },
   allowPositionals: true,
 })
-const isShort = !values.all && !values.long && positionals.length === 0
-const chosen = (files: string[]) =>
-  files.filter(file => positionals.length === 0 || positionals.some(part => file.includes(part))).sort()
+const isQuick = !values.all && !values.long && !values.short && positionals.length === 0
+const rotates = values.all && !values.long && !values.short && positionals.length === 0
+const isChosen = (file: string) => positionals.length === 0 || positionals.some(part => file.includes(part))
+const runs = (stage: string) => (values.only ?? (values.short ? 'suites' : stage)) === stage
+const concurrency = Number(values.concurrency ?? SUITE_CONCURRENCY)
+if (values.only !== undefined && !STAGES.includes(values.only))
+  refuse(`--only must be one of ${STAGES.join(', ')}, not "${values.only}"`)
+if (!Number.isInteger(concurrency) || concurrency < 1)
+  refuse(`--concurrency must be a positive integer, not "${values.concurrency}"`)
 
-const stages: Record<string, RunOptions> = {
-  check: { files: chosen(globSync('test/checks/*.check.ts')), isolation: 'none', timeout: 2 * UNIT_TIMEOUT_MS },
-  unit: {
-    files: chosen(globSync(['src/**/*.test.ts', 'test/*.test.ts', 'test/unit/**/*.test.ts'])),
-    isolation: 'none',
-    timeout: UNIT_TIMEOUT_MS,
-  },
-  suites: {
-    files: chosen(suiteFiles()),
-    isolation: 'process',
-    concurrency: Number(values.concurrency ?? SUITE_CONCURRENCY),
-    timeout: SUITE_TIMEOUT_MS,
-    // A process that a failed test left behind would keep its suite, and the whole run, from ever ending.
-    forceExit: true,
-  },
+const fullForms = (names: readonly string[]): PlannedSuite[] => names.map(name => ({ name }))
+const shortForms = Object.entries(SHORT_FORMS).map(([name, short]): PlannedSuite => ({ name, short }))
+if (values.record !== undefined) {
+  recordSeconds(readFileSync(values.record, 'utf8'), [...allSuites(), ...shortForms.map(labelOf)])
+  process.exit(0)
 }
-if (values.only !== undefined && !(values.only in stages)) {
-  process.stderr.write(`--only must be one of ${Object.keys(stages).join(', ')}, not "${values.only}"\n`)
-  process.exit(2)
+
+const groups = rotationGroups()
+const group = rotates ? chosenGroup() : undefined
+const suites = longestFirst(plannedSuites().filter(({ name }) => isChosen(fileOf(name))))
+if (values.list) {
+  console.log(listing().join('\n'))
+  process.exit(0)
 }
 
 // The process of each suite would otherwise strip the types of the same files again.
@@ -99,22 +78,13 @@ const totals = { tests: 0, suites: 0, passed: 0, failed: 0, cancelled: 0, skippe
 const reporter = new spec()
 reporter.pipe(process.stdout)
 
-for (const [name, options] of Object.entries(stages)) {
-  if ((values.only ?? name) !== name || options.files?.length === 0) continue
-  const silence =
-    options.isolation === 'none' ? setTimeout(() => abandon(name), 3 * UNIT_TIMEOUT_MS).unref() : undefined
-  for await (const event of run(options)) {
-    silence?.refresh()
-    if (event.type === 'test:summary') {
-      // Each process gives its own summary too; the one of the whole stage names no file.
-      if (event.data.file === undefined) addCounts(event.data.counts)
-      else diagnostic(`${basename(event.data.file)} took ${Math.round(event.data.duration_ms / 1000)} s`)
-    } else if (!(event.type === 'test:diagnostic' && COUNT.test(event.data.message))) reporter.write(event)
-  }
-  clearTimeout(silence)
-}
+if (group !== undefined) diagnostic(`this run rotates in ${describeGroup(group)}`)
+await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
+await runInProcess('unit', ['src/**/*.test.ts', 'test/*.test.ts', 'test/unit/**/*.test.ts'], UNIT_TIMEOUT_MS)
+if (runs('suites'))
+  await runPool(suites, { concurrency, run: runSuite, hasIdleCore: values.concurrency ? undefined : hasIdleCore })
 
-if (isShort) diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about an hour')
+if (isQuick) diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about an hour')
 else for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
 for (const [label, count] of [
   ['tests', totals.tests],
@@ -131,10 +101,88 @@ reporter.end()
 await new Promise(resolve => reporter.on('close', resolve).on('end', resolve))
 process.stdout.write('', () => process.exit(totals.failed + totals.cancelled > 0 || totals.tests === 0 ? 1 : 0))
 
-function suiteFiles(): string[] {
-  if (isShort) return SHORT_SET
-  const isChosen = (file: string) => positionals.length > 0 || (LONG_SET.includes(file) ? values.long : values.all)
-  return globSync('test/suites/*/*.suite.ts').filter(isChosen)
+function plannedSuites(): PlannedSuite[] {
+  if (isQuick) return fullForms(QUICK_SET)
+  if (values.short) return shortForms
+  if (group !== undefined) return suitesOfCi(groups[group - 1] ?? [])
+  return fullForms(values.all || positionals.length > 0 ? allSuites() : ROTATING)
+}
+
+function chosenGroup(): number {
+  try {
+    return chooseGroup(commitOfBuild() ?? '', process.env['LOCKSTEP_ROTATION'])
+  } catch (error) {
+    return refuse((error as Error).message)
+  }
+}
+
+function describeGroup(number: number): string {
+  const names = groups[number - 1] ?? []
+  return `LOCKSTEP_ROTATION=${number} of ${groups.length}, about ${totalSeconds(names)} s: ${names.join(', ')}`
+}
+
+function listing(): string[] {
+  const labels = suites.map(labelOf)
+  return [
+    ...labels.map(label => `${String(secondsOf(label)).padStart(4)} s  ${label}`),
+    `${labels.length} suites, about ${Math.round(totalSeconds(labels) / 60)} minutes one after the other`,
+    ...(rotates ? groups.map((_, index) => `${index + 1 === group ? '*' : ' '} ${describeGroup(index + 1)}`) : []),
+  ]
+}
+
+async function runInProcess(stage: string, patterns: readonly string[], timeout: number): Promise<void> {
+  const files = globSync(patterns).filter(isChosen).sort()
+  if (!runs(stage) || files.length === 0) return
+  const silence = setTimeout(() => abandon(stage), 3 * UNIT_TIMEOUT_MS).unref()
+  for await (const event of run({ files, isolation: 'none', timeout })) {
+    silence.refresh()
+    report(event)
+  }
+  clearTimeout(silence)
+}
+
+/** The output of a suite that runs beside others is held back until the suite ends, so that it stays together. */
+async function runSuite(suite: PlannedSuite): Promise<void> {
+  const { tests, env } = suite.short ?? {}
+  const label = labelOf(suite)
+  const suiteStartedMs = performance.now()
+  diagnostic(`${label} starts at ${Math.round((suiteStartedMs - startedMs) / 1000)} s`)
+  // run() has no `env` option before Node 24.14.
+  const setEnv = encodeURIComponent(`Object.assign(process.env, ${JSON.stringify(env)})`)
+  const events: AsyncIterable<TestEvent> = run({
+    files: [fileOf(suite.name)],
+    timeout: SUITE_TIMEOUT_MS,
+    // A process that a failed test left behind would keep its suite, and the whole run, from ever ending.
+    forceExit: true,
+    ...(tests && { testNamePatterns: [tests] }),
+    ...(env && { execArgv: [`--import=data:text/javascript,${setEnv}`] }),
+  })
+  const held: TestEvent[] = []
+  let [hasPassed, hasMatch] = [true, tests === undefined]
+  for await (const event of events) {
+    if (event.type === 'test:fail') hasPassed = false
+    if (event.type === 'test:start' && tests?.test(event.data.name)) hasMatch = true
+    if (suites.length === 1 || values.concurrency === '1') report(event)
+    else held.push(event)
+  }
+  held.forEach(report)
+  if (!hasMatch) {
+    totals.failed++
+    diagnostic(`${label} ran no test that matches ${tests}. Correct SHORT_FORMS in test/runner/suite-plan.ts.`)
+  }
+  diagnostic(durationLine(label, performance.now() - suiteStartedMs, hasPassed && hasMatch))
+}
+
+function report(event: TestEvent): void {
+  if (event.type === 'test:summary') {
+    // Each process gives its own summary too; the one of the whole run names no file.
+    if (event.data.file === undefined) addCounts(event.data.counts)
+  } else if (!(event.type === 'test:diagnostic' && COUNT.test(event.data.message))) reporter.write(event)
+}
+
+function refuse(message: string): never {
+  process.stderr.write(`${message}\n`)
+  process.exit(2)
 }
 
 /** A stage in this process ends when the event loop is empty, which a test that timed out may prevent for ever. */

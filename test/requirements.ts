@@ -94,8 +94,9 @@ export function missingForSuites(): string[] {
  * LOCKSTEP_REQUIRE_JAVA=1) nothing is skipped and the test fails for want of its tool.
  */
 export function skipWithout(...needed: readonly Tool[]): string | false {
+  if (requireEverything) return false
   const missing = needed.filter(tool => !tools[tool].has())
-  if (missing.length === 0 || requireEverything) return false
+  if (missing.length === 0) return false
   if (missing.includes('java') && process.env['LOCKSTEP_REQUIRE_JAVA'] === '1') return false
   return missing.map(tool => tools[tool].what).join('; ')
 }

@@ -1,0 +1,113 @@
+/** Which suites a run takes, in which form and in which order. Used by scripts/test.ts. */
+import { createHash } from 'node:crypto'
+import { globSync } from 'node:fs'
+import { repositoryRoot } from '../cache.ts'
+import { secondsOf } from './suite-seconds.ts'
+
+/** The part of a rotating suite that CI runs for every commit. */
+export interface ShortForm {
+  /** Selects tests by name. Default: all of them. */
+  readonly tests?: RegExp
+  readonly env?: Readonly<Record<string, string>>
+}
+
+export interface PlannedSuite {
+  /** `SUBJECT/NAME` of `test/suites/SUBJECT/NAME.suite.ts`. */
+  readonly name: string
+  readonly short?: ShortForm
+}
+
+/** The end-to-end suites of a plain `npm test`. They need nothing but Node. */
+export const QUICK_SET: readonly string[] = [
+  'distribution/documents',
+  'failback/restore',
+  'failback/reverse',
+  'interfaces/command-results',
+  'interfaces/rest-contract-plain',
+  'storage/faults',
+]
+
+/** Each subject of the rotation has an entry here, except the cutover, whose short form is `failover/migration`. */
+export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
+  'broker/broker-crashes': { env: { LOCKSTEP_ROUNDS: '3' } },
+  'failback/failback': { tests: /a source is lost under load/ },
+  'failback/failback-joined': { tests: /a source is lost under load/ },
+  'failover/rehearsals': { tests: /a migration of everything/ },
+  'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
+  'joined/joined-many-partitions': { env: { LOCKSTEP_JOINED_PARTITIONS: '100' } },
+  'joined/joined-rolling': { tests: /restarted one by one/ },
+  'mirroring/kill-loop': { tests: /killed again and again/, env: { LOCKSTEP_ROUNDS: '3' } },
+  'mirroring/shapes-joined-kafka-3': { tests: /a chain of three clusters/ },
+  'sources/old-sources': { tests: /Kafka 2\.1\.1/ },
+}
+
+/** Long runs, and repeats of a suite with another Kafka version or mode. CI runs one group of them per commit. */
+export const ROTATING: readonly string[] = [
+  ...Object.keys(SHORT_FORMS),
+  'broker/many-partitions',
+  'failback/failback-from-joined',
+  'failback/failback-to-joined',
+  'failover/migration-full',
+  'failover/promote-joined',
+  'failover/promote-kafka-3',
+  'joined/joined-differential',
+  'joined/joined-placement-kafka-3',
+  'mirroring/incidents-kafka-3',
+  'mirroring/kill-loop-kafka-3',
+  'mirroring/many-topics',
+  'mirroring/many-topics-kafka-3',
+  'mirroring/mirror-kafka-3',
+  'sources/source-brokers-kafka-3',
+  'sync/auto-create-kafka-3',
+  'sync/group-sync-joined-4-1',
+  'sync/group-sync-kafka-3',
+  'sync/share-group-sync-joined',
+]
+
+/** The expected time of one group of the rotation. A suite that is longer forms a group by itself. */
+export const ROTATION_SECONDS_MAX = 330
+
+export const fileOf = (name: string): string => `test/suites/${name}.suite.ts`
+
+export const labelOf = ({ name, short }: PlannedSuite): string => (short ? `${name} (short)` : name)
+
+export const totalSeconds = (labels: readonly string[]): number =>
+  labels.reduce((sum, label) => sum + secondsOf(label), 0)
+
+export function allSuites(): string[] {
+  const files = globSync(fileOf('*/*'), { cwd: repositoryRoot })
+  return files.map(file => file.slice('test/suites/'.length, -'.suite.ts'.length)).sort()
+}
+
+/** Every rotating suite is in exactly one group, so each of them runs equally often. */
+export function rotationGroups(): string[][] {
+  const groups: string[][] = []
+  for (const { name } of longestFirst(ROTATING.map(name => ({ name })))) {
+    const group = groups.find(names => totalSeconds([...names, name]) <= ROTATION_SECONDS_MAX)
+    if (group) group.push(name)
+    else groups.push([name])
+  }
+  return groups
+}
+
+/** The number of the group to run, from 1: the requested one (`LOCKSTEP_ROTATION`), or else that of the commit. */
+export function chooseGroup(commit: string, requested: string | undefined): number {
+  const count = rotationGroups().length
+  if (!requested) return 1 + (createHash('sha256').update(commit).digest().readUInt32BE() % count)
+  if (/^[1-9]\d*$/.test(requested) && Number(requested) <= count) return Number(requested)
+  throw new Error(`LOCKSTEP_ROTATION must be a group from 1 to ${count}, not "${requested}". --list shows the groups.`)
+}
+
+/** The suites that do not rotate, the given rotating ones in full, and the short forms of the others. */
+export function suitesOfCi(rotated: readonly string[]): PlannedSuite[] {
+  return allSuites().flatMap((name): PlannedSuite[] => {
+    if (!ROTATING.includes(name) || rotated.includes(name)) return [{ name }]
+    const short = SHORT_FORMS[name]
+    return short ? [{ name, short }] : []
+  })
+}
+
+/** A long suite that starts last would keep the run going on one core. */
+export function longestFirst(suites: readonly PlannedSuite[]): PlannedSuite[] {
+  return suites.toSorted((a, b) => secondsOf(labelOf(b)) - secondsOf(labelOf(a)) || (a.name < b.name ? -1 : 1))
+}
