@@ -45,6 +45,8 @@ export class LinkRuntime {
   readonly #withheld = new Set<string>()
   /** Kept over connections: what was synced stays known. */
   readonly groupStates = new GroupSyncStates()
+  /** By topic id, why the last attempt to complete a promote or failover failed. */
+  readonly stopBlockers = new Map<Uuid, string>()
   readonly autoCreation = new AutoCreation()
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel

@@ -50,8 +50,13 @@ function activityOf(record: MirrorRecord, runtime: LinkRuntime | undefined): Mir
   return record.held || runtime?.configs.must('cluster.link.paused') ? 'halted' : 'following'
 }
 
-/** The first thing that a promote waits for, or else the recorded reason. */
-export function pendingReason({ state, stopping, reason }: MirrorRecord, { topic }: Live): string | null {
+/** The blocker of a stop, the first thing that a promote waits for, or else the recorded reason. */
+export function pendingReason(
+  { state, stopping, reason, topicId }: MirrorRecord,
+  { topic, runtime }: Live,
+): string | null {
+  const blocker = stopping && runtime?.stopBlockers.get(topicId)
+  if (blocker) return `${reason ?? 'stopping'}: ${blocker}`
   if (state !== 'PENDING_STOPPED' || stopping !== undefined) return reason ?? null
   const { waiting = [], errors = [] } = topic?.promotion ?? {}
   const partition = waiting.findIndex(text => text !== undefined)
