@@ -7,7 +7,7 @@ import { freePorts } from '../free-port.ts'
 import { type Host, loopback } from '../namespaces.ts'
 import { classArchive } from './class-archive.ts'
 import { type KafkaVersion, kafkaJars } from './jars.ts'
-import { metadataLateMs, startLateMetadata } from './late-metadata.ts'
+import { type MetadataDelay, metadataLateMs, startLateMetadata } from './late-metadata.ts'
 import { type ClusterPlan, KafkaNode, type NodePlan } from './node.ts'
 
 /** Which cluster to start. */
@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly format?: readonly string[]
   /** Default `static`: `controller.quorum.voters`. `dynamic`: the voters are in the log, and may be others one day (KIP-853). */
   readonly quorum?: 'static' | 'dynamic'
+  /** Delays the metadata of single brokers. Needs separate controllers. */
+  readonly metadataDelay?: MetadataDelay
 }
 
 /**
@@ -96,7 +98,7 @@ export class KafkaCluster {
     const plan = await planCluster(options)
     const cluster = new KafkaCluster(plan)
     try {
-      for (const [port, to] of plan.latePorts) await startLateMetadata(port, to, metadataLateMs)
+      for (const [port, to] of plan.latePorts) await startLateMetadata(port, to, options.metadataDelay)
       await Promise.all(cluster.nodes.map(node => node.start()))
     } catch (error) {
       await cluster.close()
@@ -157,12 +159,15 @@ async function planCluster({
   format = [],
   data,
   quorum = 'static',
+  metadataDelay,
 }: ClusterOptions): Promise<ClusterPlan> {
   const jars = await kafkaJars(version)
   const archive = await classArchive(version)
   const isPlain = Object.keys(further).length === 0 && data === undefined && host === loopback
   const folder = await mkdtemp(join(tmpdir(), 'lockstep-kafka-'))
-  const late = metadataLateMs > 0 && (typeof brokers === 'number' || (brokers === 'combined' && isPlain))
+  const late =
+    (metadataLateMs > 0 || metadataDelay !== undefined) &&
+    (typeof brokers === 'number' || (brokers === 'combined' && isPlain))
   const combined = typeof brokers !== 'number' && !late
   const counts = countsOf(brokers)
   const brokerCount = counts.combined + counts.more
@@ -198,7 +203,12 @@ async function planCluster({
     return { id: index + 1, port, isBroker: true, dataDirectory, properties: { ...shared, ...role, ...properties } }
   })
   const controllerNodes = controllerPorts.map((port, index) =>
-    controllerNode(100 + index, port, { ...shared, ...properties }),
+    // Brokers fetch from the address that the leader advertises.
+    controllerNode(100 + index, port, {
+      ...shared,
+      ...(late && { 'advertised.listeners': `CONTROLLER://127.0.0.1:${latePorts[index]}` }),
+      ...properties,
+    }),
   )
   return {
     version,

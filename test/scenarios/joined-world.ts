@@ -35,7 +35,7 @@ export interface JoinedWorld {
 
 /** Of the cluster that is joined; default: 2 brokers, 1 controller. */
 export interface JoinedWorldOptions
-  extends Pick<ClusterOptions, 'properties' | 'controllers' | 'racks' | 'format' | 'quorum'> {
+  extends Pick<ClusterOptions, 'properties' | 'controllers' | 'racks' | 'format' | 'quorum' | 'metadataDelay'> {
   readonly brokers?: number
   /** Default 4.3.1. LOCKSTEP_DESTINATION_VERSION overrides it. */
   readonly version?: KafkaVersion
