@@ -136,6 +136,8 @@ export interface FetchRange extends TopicPartition {
   readonly maxBytes: number
   readonly maxWaitMs?: number
   readonly minBytes?: number
+  /** With `any`, a follower serves the fetch and the leader may redirect it. That is the default with a topic id. */
+  readonly servedBy?: 'leader' | 'any'
 }
 
 export interface Fetched {
@@ -143,16 +145,23 @@ export interface Fetched {
   readonly records: Buffer
   /** -1 if the response was throttled, and therefore says nothing about the log. */
   readonly highWatermark: number
-  /** The replica to read from instead (KIP-392), or -1. Only a fetch with a topic id is redirected. */
+  /** The replica to read from instead (KIP-392), or -1. Only a fetch that any replica may serve is redirected. */
   readonly preferredReadReplica: number
 }
 
 /** These versions name topics, and the leader serves them without a redirect. */
 const NAMED_FETCH = { min: 4, max: 10 }
+/** The last version that names topics. Followers serve it. */
+const NAMED_FETCH_FROM_ANY = { min: 4, max: 12 }
 const SHARED_FETCH_BYTES_MAX = 8 * 1024 * 1024
 const throttled: Fetched = { records: Buffer.alloc(0), highWatermark: -1, preferredReadReplica: -1 }
 
 const hasTopicId = ({ topicId = ZERO_UUID }: TopicPartition): boolean => topicId !== ZERO_UUID
+const versionsOf = (range: FetchRange) => {
+  if (range.servedBy === 'leader') return NAMED_FETCH
+  if (hasTopicId(range)) return undefined
+  return range.servedBy === 'any' ? NAMED_FETCH_FROM_ANY : NAMED_FETCH
+}
 const hasWholeBatch = (records: Buffer): boolean =>
   records.length >= 12 && records.length >= 12 + records.readInt32BE(8)
 
@@ -162,7 +171,7 @@ const hasWholeBatch = (records: Buffer): boolean =>
  */
 export const fetchPartitions: SharedApi<FetchRange & { roomBytes: number }, Fetched | number> = {
   keyOf,
-  variantOf: item => `${item.maxWaitMs} ${item.minBytes} ${hasTopicId(item)}`,
+  variantOf: item => `${item.maxWaitMs} ${item.minBytes} ${versionsOf(item)?.max}`,
   async send(connection, items) {
     const [first] = items
     const { maxWaitMs = 0, minBytes = 0 } = first
@@ -173,7 +182,7 @@ export const fetchPartitions: SharedApi<FetchRange & { roomBytes: number }, Fetc
       fetchOffset: offsetToWire(item.offset),
       partitionMaxBytes: item === first ? item.maxBytes : Math.max(item.maxBytes, item.roomBytes),
     }))
-    const version = connection.versionFor(FetchApi.key, hasTopicId(first) ? undefined : NAMED_FETCH)
+    const version = connection.versionFor(FetchApi.key, versionsOf(first))
     const request = { maxWaitMs, minBytes, maxBytes, topics, forgottenTopicsData: [], replicaState: {} }
     const { response, release } = await connection.send(FetchApi, request, { version })
     const names = new Map(topics.map(({ topicId, name }) => [topicId, name]))

@@ -136,15 +136,23 @@ test('a question about a topic or partition that is not there fails', async t =>
   await assert.rejects(about('orders', 9), failure('unknown-topic', /topic orders of the source has no partition 9/))
 })
 
-test('raw batches are read from an offset on, also by way of another replica', async t => {
+test('raw batches are read from an offset on, from the leader or the named replica despite a redirect', async t => {
   const { kafka, source, until } = await startBench(t, { brokers: 2 })
   kafka.addTopic('orders', [1])
   kafka.append('orders', 0, 8)
   const read = (offset: number) => during(until, source.readBatches('orders', 0, { offset, maxBytes: 1000 }))
   assert.deepEqual(await read(3), entriesOf(3, 8))
   assert.deepEqual(await read(8), Buffer.alloc(0))
-  kafka.onFetch = ({ brokerId }) => (brokerId === 1 ? { preferredReadReplica: 2 } : { serve: true })
+  const served: number[] = []
+  kafka.onFetch = ({ brokerId, version }) => {
+    if (brokerId === 1 && version >= 11) return { preferredReadReplica: 2 }
+    served.push(brokerId)
+    return version >= 11 ? { serve: true } : undefined
+  }
   assert.deepEqual(await read(5), entriesOf(5, 8))
+  const ofFollower = source.readBatches('orders', 0, { offset: 5, maxBytes: 1000, replica: 2 })
+  assert.deepEqual(await during(until, ofFollower), entriesOf(5, 8))
+  assert.deepEqual(served, [1, 2])
 })
 
 test('an advertised address that cannot be resolved is told apart from an outage', async t => {

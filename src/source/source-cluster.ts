@@ -146,11 +146,11 @@ class KafkaSourceCluster implements SourceCluster {
     partition: number,
     range: Parameters<SourceCluster['readBatches']>[2],
   ): Promise<Buffer> {
-    const { offset, takesTurns = false, signal = this.#pool.signal } = range
+    const { offset, replica, takesTurns = false, signal = this.#pool.signal } = range
     const read = async (maxBytes: number): Promise<LeaderBatches> => {
       signal.throwIfAborted()
       const send = (stop: AbortSignal) =>
-        this.#leaders.readBatches(topic, partition, { offset, maxBytes, signal: stop })
+        this.#leaders.readBatches(topic, partition, { offset, maxBytes, replica, signal: stop })
       const batches = await this.#bounded.run(send, range.signal)
       this.#throttle.pay(batches.records.length)
       return batches

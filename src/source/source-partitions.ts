@@ -7,6 +7,7 @@ import { Backoff } from '../core/backoff.ts'
 import type { Batcher } from '../core/batcher.ts'
 import type { Clock } from '../core/clock.ts'
 import type { Random } from '../core/random.ts'
+import { ZERO_UUID } from '../core/uuid.ts'
 import {
   type EpochEnd,
   type OffsetSpec,
@@ -37,6 +38,8 @@ export interface OffsetQuery {
 export interface BatchRange {
   readonly offset: number
   readonly maxBytes: number
+  /** The broker to read from, by default the leader. */
+  readonly replica?: number | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -44,6 +47,8 @@ export interface BatchRange {
 export interface LeaderBatches extends Pick<Fetched, 'records' | 'highWatermark'> {
   readonly partition: TopicPartition
   readonly route: Route
+  /** The replica that returned the batches. */
+  readonly brokerId: number
 }
 
 export interface EpochQuery {
@@ -104,7 +109,7 @@ export class SourcePartitions {
       if (read.records.length > 0) return read
       const end = await this.#offsetAt(topic, partition, { timestamp: LATEST, signal })
       if (offset >= end) return read
-      const isGap = read.highWatermark === end && (await this.#endsInGap(topic, partition, { offset, end, signal }))
+      const isGap = read.highWatermark === end && (await this.#endsInGap(topic, partition, { ...range, end }))
       gapReads = isGap ? gapReads + 1 : 0
       if (gapReads === GAP_READS) return read
       if (!isGap && clock.monotonicMs() >= deadlineMs)
@@ -121,26 +126,30 @@ export class SourcePartitions {
   async #endsInGap(
     topic: string,
     partition: number,
-    { offset, end, signal }: { offset: number; end: number; signal: AbortSignal | undefined },
+    { offset, end, replica, signal }: BatchRange & { end: number },
   ): Promise<boolean> {
     if (offset < (await this.#offsetAt(topic, partition, { timestamp: EARLIEST_LOCAL, signal }))) return false
-    const last = await this.#read(topic, partition, { offset: end - 1, maxBytes: 1, maxWaitMs: 0, signal })
+    const last = await this.#read(topic, partition, { offset: end - 1, maxBytes: 1, maxWaitMs: 0, replica, signal })
     return last.records.length === 0 && last.highWatermark === end
   }
 
   #read(
     topic: string,
     partition: number,
-    { signal, ...range }: BatchRange & { maxWaitMs: number },
+    { signal, replica, ...range }: BatchRange & { maxWaitMs: number },
   ): Promise<LeaderBatches> {
     return this.#atLeader({ topic, partition, signal }, async (leader, of) => {
-      const fetchFrom = (broker: number) => this.#options.client.fetch(broker, { ...of, ...range }, signal)
-      const fetched = await fetchFrom(leader)
+      const brokerId = replica ?? leader
+      const fetch = (servedBy: 'leader' | 'any') =>
+        this.#options.client.fetch(brokerId, { ...of, ...range, servedBy }, signal)
+      const fetched = await fetch(brokerId === leader && of.topicId === ZERO_UUID ? 'leader' : 'any')
+      // Replicas are compacted independently. Following a redirect would mix the offset gaps of two logs.
       const isRedirect = fetched.preferredReadReplica >= 0 && fetched.records.length === 0
-      const { records, highWatermark } = isRedirect ? await fetchFrom(fetched.preferredReadReplica) : fetched
+      const { records, highWatermark } = isRedirect ? await fetch('leader') : fetched
       return {
         records,
         highWatermark,
+        brokerId,
         partition: of,
         route: { leader, leaderEpoch: of.leaderEpoch, topicId: of.topicId },
       }

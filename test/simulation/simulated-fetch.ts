@@ -147,6 +147,8 @@ export class SimulatedFetch {
       lastStableOffset,
       logStartOffset,
       leaderEpoch,
+      replica: 1,
+      isFromLeader: true,
       receivedMs: 0,
     }
   }

@@ -11,6 +11,8 @@ export class FakeSourcePartition {
   /** Of the producer that has it open, where the source tells. */
   transactionalId: string | undefined
   batches: Buffer[] = []
+  /** If set, fetches are redirected to broker 2, whose cleaner has left these batches. Broker 1 is the leader. */
+  follower: FakeSourcePartition | undefined
   /** Set: the answer to every question about the end of an epoch. */
   epochEnd: EpochEnd | undefined
 

@@ -160,9 +160,10 @@ export class FakeSource implements SourceClusterFactory {
         this.afterListOffsets()
         return answer
       },
-      readBatches: async (topic, partition, { offset }) => {
+      readBatches: async (topic, partition, { offset, replica }) => {
         this.#ask()
-        return this.topics.get(topic)?.partitions[partition]?.from(offset) ?? Buffer.alloc(0)
+        const leader = this.topics.get(topic)?.partitions[partition]
+        return (replica === 2 ? leader?.follower : leader)?.from(offset) ?? Buffer.alloc(0)
       },
       endOfEpoch: async (topic, partition, { epoch }) => {
         this.#ask()
@@ -284,8 +285,9 @@ export class FakeSource implements SourceClusterFactory {
     const bounds = { highWatermark, lastStableOffset: highWatermark, logStartOffset, leaderEpoch }
     const receivedMs = this.#clock.monotonicMs()
     // A copy, since a mirror log may stamp it.
-    const records = Buffer.from(source.from(offset))
-    return sink.onBatches({ records, receivedMs, fetchOffset: offset, ...bounds })
+    const records = Buffer.from((source.follower ?? source).from(offset))
+    const origin = { replica: source.follower ? 2 : 1, isFromLeader: !source.follower }
+    return sink.onBatches({ records, receivedMs, fetchOffset: offset, ...bounds, ...origin })
   }
 
   get #lacksEpochs(): boolean {

@@ -28,6 +28,9 @@ export interface FetchedBatches {
   readonly logStartOffset: number
   /** Leader epoch of the source partition when it answered. */
   readonly leaderEpoch: number
+  /** The broker that responded. Each replica is compacted on its own, so an offset gap says nothing about another. */
+  readonly replica: number
+  readonly isFromLeader: boolean
   /** Monotonic time at which the answer arrived. */
   readonly receivedMs: number
   /** Returns `records` to the fetcher before `onBatches` settles, so that a long call does not hold up other partitions. */

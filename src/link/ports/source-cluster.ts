@@ -106,6 +106,8 @@ export interface SourceCluster extends SourceGroups {
       readonly takesTurns?: boolean
       /** With `takesTurns`, the offset at which the caller stops. The result may still go beyond it. */
       readonly endOffset?: number
+      /** The broker to read from, by default the leader. No other replica is read, whatever the source prefers (KIP-392). */
+      readonly replica?: number | undefined
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<Buffer>

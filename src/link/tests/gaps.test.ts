@@ -6,6 +6,7 @@ import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { recordsOf } from '../../protocol/batches/records-of.ts'
 import { EngineWorld, linkRequest, mirrorRequest } from '../fakes/engine-world.ts'
+import { FakeSourcePartition } from '../fakes/fake-source-partition.ts'
 import { LogScan } from '../mirror/gaps/log-scan.ts'
 import { findLostTombstones } from '../mirror/gaps/lost-tombstones.ts'
 import { markerOf } from '../mirror/partition/batch-reader.ts'
@@ -198,6 +199,32 @@ for (const [name, { mirrored, left, logStart, isBrief, expected, incident }] of 
     equal(world.engine.describeMirror('west', 'orders').status, 'ACTIVE')
   })
 
+const replicaWith = (...batches: Buffer[]) => Object.assign(new FakeSourcePartition(), { batches })
+
+const beforeCleaning = [data(0, 'a=1'), data(1, 'b=1', by(7))]
+const afterCleaning = [data(4, 'c=1', by(7)), marker(5, 'commit', 7)]
+const uncleaned = [...beforeCleaning, marker(2, 'abort', 7), data(3, 'a='), ...afterCleaning]
+
+test('a follower that is compacted before its leader exposes no aborted record and keeps no deleted key', async t => {
+  const { world, source, resume, contents, incidents } = await paused(t, beforeCleaning)
+  source.follower = replicaWith(...afterCleaning)
+  await resume(uncleaned)
+  await world.mirrorAll()
+  equal(contents(), '0:a=1 1:b=1 2:abort(7) 3:a= 4:c=1 5:commit(7)')
+  match(incidents(), /Deleted keys: 1\..*\n.*producer 7/)
+})
+
+test('the audit of one replica does not cover the offset gaps of the next', async t => {
+  const { world, source, resume, contents } = await paused(t, [data(0, 'a=1')])
+  await resume([data(0, 'a=1'), data(2, 'b=1'), data(3, 'a='), data(4, 'c=1')])
+  const from = source.from.bind(source)
+  source.from = offset => (offset === 1 ? data(2, 'b=1') : from(offset))
+  await world.mirrorAll(1)
+  source.follower = replicaWith(data(2, 'b=1'), data(4, 'c=1'))
+  await world.mirrorAll()
+  equal(contents(), '0:a=1 2:b=1 3:a= 4:c=1')
+})
+
 test('a transaction that is still open at the source survives the deletion of its records', async t => {
   const { world, source, resume, contents } = await paused(t, [data(0, 'a=1', by(9))], { link: independent })
   source.openSince = 0
@@ -323,10 +350,7 @@ for (const [policy, status, expected] of [
     deepEqual([world.engine.describeMirror('west', 'orders').status, contents()], [status, expected])
   })
 
-test('verify does not take an aborted record for the successor of a key that only the mirror has', async t => {
-  const later = [data(1, 'a=2', by(7)), marker(2, 'abort', 7)]
-  const { world, resume } = await paused(t, [data(0, 'a=1'), ...later])
-  await resume(later)
+async function verify(world: EngineWorld) {
   const { id } = world.engine.verifications.begin('west', {
     selection: { names: ['orders'] },
     partitions: undefined,
@@ -338,7 +362,24 @@ test('verify does not take an aborted record for the successor of a key that onl
     await world.settle()
     await world.clock.advance(100)
   }
-  equal(world.engine.verifications.describe('west', id).outcome, 'DIFFERENT')
+  return world.engine.verifications.describe('west', id).outcome
+}
+
+test('verify does not take an aborted record for the successor of a key that only the mirror has', async t => {
+  const later = [data(1, 'a=2', by(7)), marker(2, 'abort', 7)]
+  const { world, resume } = await paused(t, [data(0, 'a=1'), ...later])
+  await resume(later)
+  equal(await verify(world), 'DIFFERENT')
+})
+
+test('verify starts again if the leader of a compacted partition changes', async t => {
+  const { world, source } = await paused(t, [data(0, 'a=1'), data(2, 'b=1')])
+  source.from = () => {
+    source.leaderEpoch++
+    source.from = offset => replicaWith(data(2, 'b=1')).from(offset)
+    return data(0, 'a=1')
+  }
+  equal(await verify(world), 'DIFFERENT')
 })
 
 test('keys that exceed the memory limit are searched in several passes', async t => {

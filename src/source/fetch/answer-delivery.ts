@@ -69,16 +69,16 @@ export class AnswerDelivery {
     else if (!part) outcomes.leftOut(partition, `Fetch of broker ${brokerId}`)
     else if (part.errorCode !== ErrorCode.NONE) outcomes.errorCode(partition, part.errorCode, { fetchOffset, brokerId })
     else if (this.#isRedirect(part, brokerId)) this.#redirect(partition, part.preferredReadReplica, brokerId)
-    else return this.#deliverBatches(asked, part, answer.receivedMs)
+    else return this.#deliverBatches(asked, part, answer)
     return undefined
   }
 
-  #deliverBatches(asked: AskedPartition, part: PartitionAnswer, receivedMs: number): Promise<void> | undefined {
+  #deliverBatches(asked: AskedPartition, part: PartitionAnswer, answer: FetchAnswer): Promise<void> | undefined {
     const { outcomes } = this.#options
     const { partition } = asked
     let batches: FetchedBatches
     try {
-      batches = batchesOf(part, asked, receivedMs)
+      batches = batchesOf(part, asked, answer)
     } catch (error) {
       outcomes.report(partition, { kind: 'corrupt', message: `${partition.name}: ${messageOf(error)}` })
       return undefined
@@ -89,7 +89,7 @@ export class AnswerDelivery {
       return undefined
     }
     partition.troubled = false
-    const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch } = batches
+    const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs } = batches
     partition.seen = { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
     if ((partition.checkedFor?.connection.roundTripMs ?? 0) >= DISTANT_MS) partition.backlog = backlogOf(batches)
     return new Promise<void>((release, reject) => {

@@ -98,10 +98,10 @@ export class Backfill {
    */
   async readOn(first: LeaderBatches, { maxBytes, endOffset, signal: stop }: ScanLimits): Promise<Buffer | undefined> {
     const { pool, clock } = this.#context
-    const { partition, route } = first
+    const { partition, route, brokerId } = first
     const backlog = backlogOf(first)
     if (!backlog || !identifiesLog(route) || !this.#isEnabled) return undefined
-    const roundTripMs = (await pool.sharedTo(route.leader, stop).catch(() => undefined))?.roundTripMs ?? 0
+    const roundTripMs = (await pool.sharedTo(brokerId, stop).catch(() => undefined))?.roundTripMs ?? 0
     if (roundTripMs < DISTANT_MS) return undefined
     const buffer = new ScanBuffer()
     buffer.add(first)
@@ -118,7 +118,7 @@ export class Backfill {
       share: batchBytes => (signal.aborted || clock.monotonicMs() >= untilMs ? undefined : this.#shareOf(batchBytes)),
       reserve: (bytes, isAhead) => this.#reserve(bytes, isAhead, signal),
       fetch: async (offset, bytes) => {
-        const target = { partition, route, brokerId: route.leader }
+        const target = { partition, route, brokerId }
         const range = await this.#fetch(target, { offset, bytes: Math.min(bytes, maxBytes) }, signal)
         return range && { ...range, batches: { ...range.batches, highWatermark } }
       },
@@ -253,7 +253,7 @@ export class Backfill {
       const part = new AnswerIndex(response, version).find(asked)
       if (part?.errorCode !== ErrorCode.NONE || !part.records?.length) return undefined
       received(part.records.length, clock.monotonicMs())
-      return { batches: batchesOf(part, asked, clock.monotonicMs()), release }
+      return { batches: batchesOf(part, asked, { brokerId, receivedMs: clock.monotonicMs() }), release }
     } catch (error) {
       connection?.close()
       if (!signal.aborted) this.#suspend(messageOf(error))

@@ -47,7 +47,7 @@ const EMPTY = Buffer.alloc(0)
 export function batchesOf(
   answer: PartitionAnswer,
   asked: Omit<AskedPartition, 'partition'>,
-  receivedMs: number,
+  { brokerId, receivedMs }: { readonly brokerId: number; readonly receivedMs: number },
 ): FetchedBatches {
   return {
     records: answer.records ?? EMPTY,
@@ -56,6 +56,8 @@ export function batchesOf(
     lastStableOffset: offsetFromWire(answer.lastStableOffset),
     logStartOffset: offsetFromWire(answer.logStartOffset),
     leaderEpoch: asked.route.leaderEpoch,
+    replica: brokerId,
+    isFromLeader: brokerId === asked.route.leader,
     receivedMs,
   }
 }

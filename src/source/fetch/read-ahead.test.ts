@@ -42,7 +42,10 @@ function world(seed: number, { isRegular = false, failureRate = 0, rangeBytes = 
       const records = Buffer.from(log.subarray(first.at, first.at + Math.max(bytes, first.bytes.length)))
       seen.fetchedBytes += records.length
       const marks = { highWatermark: end, lastStableOffset: end, logStartOffset: 0, leaderEpoch: 0, receivedMs: 0 }
-      return { batches: { records, fetchOffset, ...marks }, release: () => records.fill(0) }
+      return {
+        batches: { records, fetchOffset, ...marks, replica: 1, isFromLeader: true },
+        release: () => records.fill(0),
+      }
     },
     async deliver({ records, fetchOffset }) {
       await tick()

@@ -9,8 +9,8 @@ import { findLostTombstones, type LostTombstones } from './lost-tombstones.ts'
 export interface AuditRequest {
   /** The verified batches that are about to be appended. */
   readonly fetched: Buffer
-  /** The topic and the leader epoch that they came from. */
-  readonly origin: { readonly topicId: Uuid; readonly leaderEpoch: number }
+  /** The topic and the leader epoch that they came from, and the log start offset of that replica. */
+  readonly origin: { readonly topicId: Uuid; readonly leaderEpoch: number; readonly logStartOffset: number }
   /** Which keys to check. `all` includes those that the mirror retains below the source's log start. */
   readonly keys: 'none' | 'shared' | 'all'
   readonly deleteRetentionMs: number
@@ -32,7 +32,8 @@ const keyBytesMax = 64 * 1024 * 1024
 const slackMs = 60_000
 
 export async function auditGaps(copies: AuditedCopies, request: AuditRequest): Promise<AuditResult> {
-  const scan = new LogScan(copies, (await askBounds(copies)).earliest, request.fetched)
+  const sourceStart = Math.max((await askBounds(copies)).earliest, request.origin.logStartOffset)
+  const scan = new LogScan(copies, sourceStart, request.fetched)
   scan.onSourceRead = request.onSourceRead
   const last = await lastTimestamp(copies)
   const ageMs = request.lagMs ?? request.nowMs - Number(last ?? 0n)

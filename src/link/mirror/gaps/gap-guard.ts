@@ -54,6 +54,7 @@ export class GapGuard {
   /** Deleted keys that were reported and have no room. */
   #unrepaired = 0
   #leaderEpoch: number | undefined
+  #replica: number | undefined
   #sourceCompaction: { readonly value: Compaction; readonly atMs: number } | undefined
 
   constructor(options: GapGuardOptions) {
@@ -78,7 +79,8 @@ export class GapGuard {
     const { log } = this.#options.copies
     const { logStartOffset, logEndOffset } = log.state()
     // Each replica of the source is compacted on its own.
-    if (response.leaderEpoch !== this.#leaderEpoch) this.reset()
+    if (response.leaderEpoch !== this.#leaderEpoch || response.replica !== this.#replica) this.reset()
+    this.#replica = response.replica
     this.#leaderEpoch = response.leaderEpoch
     let records = response.records.subarray(0, verified.bytes)
     const isCaughtUp = verified.nextOffset >= response.highWatermark
@@ -155,17 +157,24 @@ export class GapGuard {
     figures.lag.seen(response.highWatermark, response.receivedMs)
     const result = await this.#queued(fetched.length, async () => {
       const { isCompacted, deleteRetentionMs } = await this.#compaction()
-      return await auditGaps(copies, {
-        fetched,
-        origin: { topicId: sourceTopicId, leaderEpoch: response.leaderEpoch },
-        keys: withKeys ? this.#keysToCheck(isCompacted) : 'none',
-        deleteRetentionMs,
-        lagMs: figures.lagsAt(clock.monotonicMs()).lagMs,
-        nowMs: clock.nowMs(),
-        onSourceRead: offset => {
-          figures.auditOffset = offset
+      return await auditGaps(
+        { ...copies, replica: response.replica },
+        {
+          fetched,
+          origin: {
+            topicId: sourceTopicId,
+            leaderEpoch: response.leaderEpoch,
+            logStartOffset: response.logStartOffset,
+          },
+          keys: withKeys ? this.#keysToCheck(isCompacted) : 'none',
+          deleteRetentionMs,
+          lagMs: figures.lagsAt(clock.monotonicMs()).lagMs,
+          nowMs: clock.nowMs(),
+          onSourceRead: offset => {
+            figures.auditOffset = offset
+          },
         },
-      })
+      )
     })
     const { markers, tombstones, timestamp, scan } = result
     await this.#reportMarkers(markers, scan.mirrorEnd)

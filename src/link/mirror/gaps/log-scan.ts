@@ -11,6 +11,8 @@ import { askBounds, type BothCopies } from '../partition/compare-batches.ts'
 export interface AuditedCopies extends BothCopies {
   readonly log: MirrorLog
   readonly source: SourceCluster
+  /** The source broker that the mirror fetches from, by default the leader. Another replica has other offset gaps. */
+  readonly replica?: number
 }
 
 const chunkBytes = 1024 * 1024
@@ -76,10 +78,10 @@ export class LogScan {
   }
 
   #source(from: number, to: number): AsyncGenerator<ReadBatch, undefined> {
-    const { source, sourceTopic, partition, signal } = this.copies
+    const { source, sourceTopic, partition, replica, signal } = this.copies
     return this.#batches(Math.max(from, this.sourceStart), to, async offset => {
       this.onSourceRead?.(offset)
-      const range = { offset, maxBytes: sourceChunkBytes, takesTurns: true, endOffset: to, signal }
+      const range = { offset, maxBytes: sourceChunkBytes, takesTurns: true, endOffset: to, replica, signal }
       const bytes = await source.readBatches(sourceTopic, partition, range)
       this.sourceBytes += bytes.length
       return bytes

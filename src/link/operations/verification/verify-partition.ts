@@ -39,6 +39,7 @@ export interface PartitionVerdict {
 
 /** Read at a time from the mirror. */
 const chunkBytes = 512 * 1024
+const attemptsMax = 3
 
 /** What an end has: [start, end). */
 interface Bounds {
@@ -52,7 +53,24 @@ export async function verifyPartition(
   asked: AskedRange,
   begun: (range: ComparedRange, progress: ComparisonProgress) => void,
 ): Promise<PartitionVerdict> {
-  return await new PartitionVerification(mirror, asked).run(begun)
+  // Each replica is compacted on its own. A key that the mirror failed to delete looks right if its value is read
+  // from one replica, and the offset of its tombstone from another.
+  for (let attempt = 1; ; attempt++) {
+    const leader = await compactingLeader(mirror, asked)
+    const verdict = await new PartitionVerification(mirror, asked).run(begun)
+    if (leader === (await compactingLeader(mirror, asked))) return verdict
+    if (attempt === attemptsMax)
+      throw new Error(`the source partition changed its leader during ${attemptsMax} comparisons. Run verify again`)
+  }
+}
+
+/** Identifies the source's leader and its epoch. Undefined if the topic is not compacted, so that any replica will do. */
+async function compactingLeader(mirror: VerifiedMirror, asked: AskedRange): Promise<string | undefined> {
+  const sourceTopic = mirror.record()?.sourceTopic
+  if (!mirror.isCompacted || sourceTopic === undefined) return undefined
+  const [topic] = await mirror.source.ask((source, signal) => source.describeTopics([sourceTopic], signal))
+  const found = topic?.partitions.find(({ partition }) => partition === asked.partition)
+  return found && `${found.leader}/${found.leaderEpoch}`
 }
 
 class PartitionVerification {
