@@ -8,7 +8,7 @@ import type { MirrorCreationRecord } from './records/mirror-creation-record.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 import type { OwnedAclRecord } from './records/owned-acl-record.ts'
 import type { StateChangeRecord } from './records/record-codec.ts'
-import type { EpochRange, SourceEpochsRecord } from './records/source-epochs-record.ts'
+import type { EpochRange, GapState, SourceEpochsRecord } from './records/source-epochs-record.ts'
 import {
   groupOffsetsKey,
   linkKey,
@@ -133,6 +133,10 @@ export class DesiredState {
   /** Leader epochs of this cluster in which the partition was mirrored from that source, ascending. */
   ledEpochs(topicId: Uuid, partition: number, sourceClusterId: string): readonly number[] {
     return this.#epochs.get(stateKeyText(sourceEpochsKey(topicId, partition, sourceClusterId)))?.ledEpochs ?? []
+  }
+
+  gapState(topicId: Uuid, partition: number, sourceClusterId: string): GapState | undefined {
+    return this.#epochs.get(stateKeyText(sourceEpochsKey(topicId, partition, sourceClusterId)))?.gaps
   }
 
   /** Keys of all epoch records, by destination topic. */

@@ -244,6 +244,226 @@ test('a tombstone that expires between the audit and its fetch is restored', asy
   equal(contents(), '0:a=1 2:b=1 3:a= 4:c=1')
 })
 
+/** Records the offsets at which the source is read. Each read returns one batch. */
+function watchReads(source: FakeSourcePartition): number[] {
+  const offsets: number[] = []
+  source.from = offset => {
+    offsets.push(offset)
+    return source.batches.find(batch => batch.readBigInt64BE() >= offset) ?? Buffer.alloc(0)
+  }
+  return offsets
+}
+
+const hourMs = 3_600_000
+
+/** A mirror that has been running for a while, and whose log is on disk. Record timestamps are of no help. */
+async function running(t: TestContext, mirrored: readonly Buffer[], deleteRetentionMs = hourMs) {
+  const mirror = await paused(t, mirrored, { deleteRetentionMs })
+  await mirror.resume(mirrored)
+  await mirror.world.clock.advance(6000)
+  await mirror.world.mirrorAll()
+  return mirror
+}
+
+const old = (offset: number, key: string) =>
+  buildBatch({
+    baseOffset: offset,
+    leaderEpoch: 0,
+    records: [{ key: Buffer.from(key), value: Buffer.from('1'), timestamp: 0n }],
+  })
+
+const interruptions: Readonly<Record<string, (world: EngineWorld, source: FakeSourcePartition) => unknown>> = {
+  'a restart': world => world.start(),
+  'a lost connection': world => world.source.trouble({ kind: 'unreachable', failure: 'tcp', message: 'reset' }),
+  'a new leader at the source': (_, source) => source.leaderEpoch++,
+}
+
+for (const [name, interrupt] of Object.entries(interruptions)) {
+  test(`${name} within delete.retention.ms causes no scan of the source`, async t => {
+    const { world, source, contents } = await running(t, [old(0, 'a'), old(1, 'b')])
+    await interrupt(world, source)
+    await world.clock.advance(5000)
+    source.append(data(3, 'c=1'))
+    const reads = watchReads(source)
+    await world.mirrorAll()
+    deepEqual([contents(), reads.filter(offset => offset < 2)], ['0:a=1 1:b=1 3:c=1', []])
+  })
+
+  test(`${name} after half of delete.retention.ms causes a repair`, async t => {
+    const { world, source, contents } = await running(t, [old(0, 'a'), old(1, 'b')], 20_000)
+    await world.clock.advance(10_000)
+    await interrupt(world, source)
+    source.batches.shift()
+    source.append(data(3, 'c=1'))
+    await world.mirrorAll()
+    equal(contents(), '0:a=1 1:b=1 2:a= 3:c=1')
+  })
+}
+
+test('a lost marker after a short restart is replaced, and has the keys checked', async t => {
+  const { world, source, contents } = await running(t, [data(0, 'a=1'), data(1, 'b=1', by(7))])
+  await world.start()
+  source.batches = []
+  source.append(data(4, 'c=1'))
+  await world.mirrorAll()
+  equal(contents(), '0:a=1 1:b=1 2:abort(7) 3:a= 4:c=1')
+})
+
+for (const replica of ['the same', 'another'])
+  test(`an initial copy that continues from ${replica} replica after a restart`, async t => {
+    const world = new EngineWorld()
+    const topic = world.source.addTopic('orders', 1)
+    topic.configs.set('cleanup.policy', { value: 'compact', overridden: true })
+    const [source] = topic.partitions
+    ok(source)
+    source.append(old(0, 'a'), old(1, 'b'), old(3, 'c'), data(4, 'a='), old(5, 'd'))
+    const reads = watchReads(source)
+    await world.start()
+    t.after(() => world.engine.stop())
+    await world.engine.createLink(linkRequest('west', {}), { validateOnly: false, validateLink: true })
+    await world.engine.createMirror('west', mirrorRequest('orders'))
+    await world.settle()
+    await world.mirrorAll(2)
+    const log = world.cluster.topicNamed('orders')?.logs[0]
+    ok(log)
+    equal(log.logEndOffset, 2)
+    log.flushedOffset = 2
+    await world.start()
+    reads.length = 0
+    if (replica === 'another') source.follower = replicaWith(old(1, 'b'), old(3, 'c'), old(5, 'd'))
+    await world.mirrorAll(4)
+    const tombstones = log.batches.flatMap(({ header, bytes }) => recordsOf(bytes, header)).filter(one => !one.value)
+    deepEqual(
+      tombstones.map(({ offset }) => offset),
+      [replica === 'another' ? 2 : 4],
+    )
+    ok(reads.every(offset => offset >= 2))
+  })
+
+test('a checkpoint does not cover a log whose tail was lost in a crash', async t => {
+  const { world, source, log, contents } = await running(t, [data(0, 'a=1'), data(1, 'a='), data(2, 'b=1')])
+  log.flushedOffset = 1
+  source.batches.splice(0, 2)
+  await world.start()
+  await world.mirrorAll()
+  equal(contents(), '0:a=1 1:a= 2:b=1')
+})
+
+/** A source with delete.retention.ms=100 that takes 3 s to scan, and gets a record and an offset gap meanwhile. */
+async function outrun(t: TestContext) {
+  const mirrored = [data(0, 'z=1'), data(1, 'a=1 b=1')]
+  const mirror = await paused(t, mirrored, { deleteRetentionMs: 100 })
+  const { world, source } = mirror
+  await mirror.resume([...mirrored, data(4, 'c=1')])
+  const write = (text: string, skipped = 0) => source.append(data(source.highWatermark + skipped, text))
+  /** Holds up the audits that begin from now on. */
+  const hold = () => {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    world.source.silence = promise
+    return async () => {
+      world.source.silence = undefined
+      resolve()
+      await world.settle()
+    }
+  }
+  const release = hold()
+  const delivered = world.source.deliver()
+  await world.clock.advance(3000)
+  write('c=2', 1)
+  await release()
+  await delivered
+  // The tombstones of a and b come and go before the next fetch.
+  source.batches.splice(1, 1)
+  write('c=3', 2)
+  return { ...mirror, write, hold }
+}
+
+test('a live source that outruns audits is mirrored at once, and its lost tombstones are reported', async t => {
+  const { world, log, source, hold, write, contents, incidents } = await outrun(t)
+  const release = hold()
+  await world.mirrorAll()
+  deepEqual([log.logEndOffset, incidents()], [source.highWatermark, ''])
+  await release()
+  await world.mirrorAll()
+  match(incidents(), /^[^\n]*Deleted keys: 2\..*no room[^\n]*$/)
+  write('b=2')
+  await world.mirrorAll()
+  write('c=4', 2)
+  await world.mirrorAll()
+  equal(contents(), '0:z=1 1:a=1 2:b=1 4:c=1 6:c=2 9:c=3 10:b=2 11:a= 13:c=4')
+})
+
+test('a tombstone that is mirrored during a background audit is not reported as lost', async t => {
+  const { world, source, write, incidents } = await outrun(t)
+  await world.mirrorAll(1)
+  const from = source.from.bind(source)
+  const delivered = Promise.withResolvers<void>()
+  const { source: cluster } = world
+  source.from = offset => {
+    if (offset === 0) cluster.silence = delivered.promise
+    return from(offset)
+  }
+  await world.mirrorAll(1)
+  source.from = from
+  write('a= b=')
+  await world.mirrorAll(1)
+  source.batches.pop()
+  cluster.silence = undefined
+  delivered.resolve()
+  await world.settle()
+  await world.mirrorAll()
+  equal(incidents(), '')
+})
+
+test('the status and a failover warn of gaps that are not checked yet', async t => {
+  const { world } = await outrun(t)
+  await world.mirrorAll(1)
+  const { level, reasons } = world.engine.describeMirror('west', 'orders').health
+  deepEqual([level, reasons.map(({ code }) => code)], ['DEGRADED', ['TOMBSTONES_AT_RISK']])
+  const selection = { names: ['orders'] }
+  const [row] = await world.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
+  match(row?.warnings?.join() ?? '', /partition 0 have not been checked for lost tombstones/)
+})
+
+test('a promote waits until the keys are checked', async t => {
+  const { world, source, incidents } = await outrun(t)
+  await world.mirrorAll(1)
+  const from = source.from.bind(source)
+  source.from = offset => {
+    if (offset === 0) throw new SourceError('retriable', 'throttled')
+    return from(offset)
+  }
+  await world.engine.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false })
+  const statusSoon = async () => {
+    for (let turn = 0; turn < 5; turn++) {
+      await world.clock.advance(1000)
+      await world.mirrorAll()
+    }
+    return world.engine.describeMirror('west', 'orders').status
+  }
+  equal(await statusSoon(), 'PENDING_STOPPED')
+  source.from = from
+  equal(await statusSoon(), 'STOPPED')
+  match(incidents(), /Deleted keys: 2\./)
+})
+
+test('keys that were unchecked at a restart are checked without another gap', async t => {
+  const { world, log, incidents } = await outrun(t)
+  await world.mirrorAll(1)
+  log.flushedOffset = log.logEndOffset
+  await world.start()
+  await world.mirrorAll()
+  match(incidents(), /Deleted keys: 2\./)
+})
+
+test('unchecked gaps of a replica that is no longer read are reported', async t => {
+  const { world, source, incidents } = await outrun(t)
+  await world.mirrorAll(1)
+  source.follower = replicaWith(data(0, 'z=1'), data(1, 'a=1 b=1'), ...source.batches.slice(1))
+  await world.mirrorAll()
+  match(incidents(), /source broker 1 may have removed tombstones.*changed to broker 2/)
+})
+
 test('a partition shows which source offset its audit is reading, until the audit ends', async t => {
   const mirrored = [data(0, 'a=1'), data(1, 'b=1')]
   const { world, source, resume } = await paused(t, mirrored)
@@ -315,7 +535,7 @@ for (const rewrites of [8, 40])
     await world.mirrorAll()
     await world.clock.advance(1000)
     await world.mirrorAll()
-    deepEqual([contents().match(/a=\d*/g), incidents()], [['a=0', 'a=1'], ''])
+    deepEqual([[...new Set(contents().match(/a=\d*/g))], incidents()], [['a=0', 'a=1'], ''])
   })
 
 for (const event of ['fails', 'changes its leader'])

@@ -1,6 +1,8 @@
 /** Warns before a compacted mirror is so far behind that its source may remove tombstones it has not fetched. */
 
 import { compactionOf } from '../mirror/gaps/compaction.ts'
+import { uncheckedGapsWarning } from '../mirror/gaps/gap-checkpoint.ts'
+import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { LagParts, Live } from './lag-view.ts'
 
@@ -30,9 +32,14 @@ export function deleteRetentionRatio(context: LagParts, record: MirrorRecord, li
 }
 
 /** The warning, if one is due. */
-export function tombstoneRisk(context: LagParts, record: MirrorRecord, live: Live): string | undefined {
+export function tombstoneRisk(
+  context: LagParts & { readonly desired: DesiredState },
+  record: MirrorRecord,
+  live: Live,
+): string | undefined {
+  const unchecked = record.state === 'STOPPED' ? undefined : uncheckedGapsWarning(context.desired, record)
   const ratio = deleteRetentionRatio(context, record, live) ?? 0
-  if (ratio < warningRatio) return undefined
+  if (ratio < warningRatio) return unchecked
   const limit = `delete.retention.ms (${deleteRetentionMsOf(context, record)})`
   return ratio < 1
     ? `the lag exceeds half of ${limit}: catch up, or raise it at the source before tombstones expire`

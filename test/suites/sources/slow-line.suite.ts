@@ -1,7 +1,8 @@
 /** Mirrors of a real Kafka behind a thin or long line make progress and stay exact. Speed is left to `bench:wan`. */
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
-import { after, before, test } from 'node:test'
+import { after, before, type TestContext, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { type Backlog, backlogRecords, fillTopic } from '../../../bench/mirror/backlog.ts'
 import { ClusterClient } from '../../../bench/mirror/cluster-client.ts'
 import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
@@ -13,10 +14,14 @@ import { verifyBatch } from '../../../src/protocol/batches/verify-batch.ts'
 import { DEFAULTS } from '../../../src/source/fakes/fetch-bench.ts'
 import { kafkaSource } from '../../../src/source/source-cluster.ts'
 import { eventually } from '../../eventually.ts'
+import { JavaDriver } from '../../java/driver.ts'
 import { LockstepNode } from '../../lockstep-process.ts'
 import { Opened } from '../../opened.ts'
 import { skipWithout } from '../../requirements.ts'
+import { eagerCleaner } from '../../scenarios/compacted-topic.ts'
 import { startDistantSource } from '../../scenarios/distant-source.ts'
+import { MirrorLink } from '../../scenarios/mirror-link.ts'
+import { TopicSide } from '../../scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
 const opened = new Opened()
@@ -45,7 +50,7 @@ const arrives = (backlog: Backlog) =>
 
 before(async () => {
   if (skip) return
-  source = await startDistantSource(opened, line)
+  source = await startDistantSource(opened, line, { properties: eagerCleaner })
   node = await opened.add(LockstepNode.start())
   mirrors = await opened.add(ClusterClient.connect(node.bootstrap))
   await run(`link create far --source-bootstrap-server ${source.bootstrap} --config replica.socket.timeout.ms=2000`)
@@ -104,4 +109,101 @@ test('a scan of a distant source continues each read on the backfill, and return
   await run('mirror create scanned --link far')
   await arrives(backlog)
   await run('verify scanned --link far')
+})
+
+/** A compacted topic of 4 MB that is mirrored. Its cleaner runs all the time. */
+async function compactedMirror(t: TestContext, topic: string, deleteRetentionMs: number) {
+  Object.assign(line, { roundTripMs: 0, bytesPerSecond: 1e9 })
+  const driver = await JavaDriver.start({ version: source.cluster.version })
+  t.after(() => driver.close())
+  const { bootstrap } = source.cluster
+  const there = new TopicSide(driver, { bootstrap, dataDirectory: source.cluster.node(1).dataDirectory })
+  const here = new TopicSide(driver, { bootstrap: node.bootstrap, dataDirectory: node.dataDirectory })
+  const configs = {
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': String(deleteRetentionMs),
+    'segment.ms': '500',
+    'min.cleanable.dirty.ratio': '0',
+  }
+  await there.createTopic(topic, { configs })
+  await there.produce(topic, {
+    batch: 20,
+    generate: { count: 1000, keys: 1000, valueBytes: 4000, random: true, timestamp: Date.now(), timestampStep: 0 },
+  })
+  await run(`mirror create ${topic} --link far`)
+  const endOf = async (side: TopicSide) => (await side.describe(topic)).partitions[0]?.highWatermark ?? 0
+  const caughtUp = (timeoutMs: number) =>
+    eventually(async () => equal(await endOf(here), await endOf(there)), { timeoutMs })
+  await caughtUp(30_000)
+  const values = async (side: TopicSide) => {
+    const { records = [] } = (await side.consume(topic, { content: true }))[0] ?? {}
+    return new Map(
+      [...new Map(records.map(row => [row[6], row[7] === null ? null : row[4]]))].filter(([, digest]) => digest),
+    )
+  }
+  return { there, here, endOf, caughtUp, values }
+}
+
+test('a compacted mirror passes an offset gap after a restart without reading its source again', { skip }, async t => {
+  const { there, endOf, caughtUp } = await compactedMirror(t, 'restarted', 86_400_000)
+  await delay(2000)
+  await node.stop()
+  const from = await endOf(there)
+  await eventually(
+    async () => {
+      await there.produce('restarted', { records: [{ key: 'hot', value: 'x' }] })
+      ok(((await there.consume('restarted', { from }))[0]?.records[0]?.[0] ?? from) > from)
+    },
+    { timeoutMs: 30_000, intervalMs: 200 },
+  )
+  // A scan would take 200 s.
+  Object.assign(line, { roundTripMs: 100, bytesPerSecond: 20_000 })
+  await node.start()
+  await caughtUp(30_000)
+})
+
+test('a live mirror catches up with delete.retention.ms=100, and reports the keys that it keeps', { skip }, async t => {
+  const topic = 'forgetful'
+  const { there, here, endOf, caughtUp, values } = await compactedMirror(t, topic, 100)
+  Object.assign(line, { roundTripMs: 100, bytesPerSecond: 1e6 })
+  let isLive = true
+  const producing = (async () => {
+    for (let round = 0; isLive; round++) {
+      const deleted = round % 10 === 0 ? [{ key: `key-${round / 10}`, value: null }] : []
+      await there.produce(topic, { records: [{ key: 'hot', value: String(round) }, ...deleted] })
+      await delay(50)
+    }
+  })()
+  try {
+    await node.kill()
+    await delay(2000)
+    await node.start()
+    // For 5 s in a row, which is longer than a scan, the mirror has within a second what the source has.
+    let closeFor = 0
+    await eventually(
+      async () => {
+        const end = await endOf(there)
+        await delay(1000)
+        closeFor = (await endOf(here)) >= end ? closeFor + 1 : 0
+        equal(closeFor, 5)
+      },
+      { timeoutMs: 90_000, intervalMs: 0 },
+    )
+  } finally {
+    isLive = false
+    await producing
+  }
+  await caughtUp(30_000)
+  const link = MirrorLink.of(node, 'far')
+  await link.must('promote', [topic])
+  await link.waitForStatus(topic, 'STOPPED')
+  const [expected, actual] = [await values(there), await values(here)]
+  deepEqual(new Map([...actual].filter(([key]) => expected.has(key))), expected)
+  const reasons = (await link.history(topic)).flatMap(({ event, reason }) => (event === 'lost_tombstone' ? reason : []))
+  const kept = actual.size - expected.size
+  t.diagnostic(`deleted keys that the mirror keeps: ${kept}; incidents: ${reasons.length}`)
+  const reported = reasons
+    .filter(reason => reason.includes('no room'))
+    .map(reason => Number(/Deleted keys: (\d+)/.exec(reason)?.[1]))
+  ok(kept <= Math.max(0, ...reported), `${kept} deleted keys survive, but the history says: ${reasons.join('\n')}`)
 })

@@ -1,7 +1,10 @@
 /** A source of three brokers: kills, new leaders, readers sent to followers (KIP-392), unclean elections, other addresses. */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
 import { after, before, type TestContext, test } from 'node:test'
 import { seededRandom } from '../../../src/core/random.ts'
+import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
 import { eventually } from '../../eventually.ts'
 import { driverClasses } from '../../java/driver.ts'
 import { isAtLeast, sourceVersion } from '../../kafka/jars.ts'
@@ -69,6 +72,65 @@ async function waitForNews(): Promise<void> {
       )
     }
 }
+
+/** The offsets of records and markers in one broker's copy of a topic's first partition. */
+async function offsetsAt(broker: number, topic: string): Promise<number[]> {
+  const { driver, bootstrap } = world.sides.source
+  const side = new TopicSide(driver, { bootstrap, dataDirectory: world.cluster.node(broker).dataDirectory })
+  const segments = await Promise.all((await side.files(topic, 0, ['.log'])).map(file => readFile(file)))
+  return segments.flatMap(bytes =>
+    [...batchesIn(bytes)].flatMap(one => recordsOf(bytes, one).map(({ offset }) => offset)),
+  )
+}
+
+test('a follower that is compacted before its leader exposes no aborted record and keeps no deleted key', {
+  skip,
+}, async t => {
+  const { sides, link } = world
+  const { source, mirror } = sides
+  const topic = 'redirected-compacted'
+  const leaderCleansAfter = (ms: string) =>
+    source.call('alter-configs', { type: 'broker', name: '1', set: { 'log.cleaner.backoff.ms': ms } })
+  await leaderCleansAfter('86400000')
+  t.after(() => leaderCleansAfter('100'))
+  const configs = {
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': '100',
+    'segment.ms': '100',
+    'min.cleanable.dirty.ratio': '0',
+  }
+  await source.createTopic(topic, { assignments: [[1, 2]], configs })
+  const write = (key: string, value: string | null, end?: 'open' | 'commit') =>
+    source.produce(topic, { records: [{ key, value }], ...(end && { transaction: { id: topic, end } }) })
+  await write('deleted', 'old')
+  await write('aborted', 'never', 'open')
+  await link.mirror(topic)
+  await eventually(async () => strictEqual((await mirror.describe(topic)).partitions[0]?.highWatermark, 2))
+  await link.must('pause', [topic])
+  await source.endTransaction(topic, 'abort')
+  await eventually(async () => strictEqual((await source.describe(topic)).partitions[0]?.lastStable, 3))
+  await write('deleted', null)
+  await write('next', 'committed', 'commit')
+  await eventually(
+    async () => {
+      await write('filler', 'x')
+      strictEqual((await offsetsAt(2, topic))[0], 4)
+    },
+    { timeoutMs: 60_000, intervalMs: 200 },
+  )
+  deepStrictEqual((await offsetsAt(1, topic)).slice(0, 4), [0, 1, 2, 3], 'the leader has lost nothing')
+  await link.must('resume', [topic])
+  const end = (await source.describe(topic)).partitions[0]?.highWatermark
+  await eventually(async () => strictEqual((await mirror.describe(topic)).partitions[0]?.lastStable, end))
+  const { records = [] } = (await mirror.consume(topic, { isolation: 'read_committed', content: true }))[0] ?? {}
+  const latest = new Map(records.map(row => [row[6], row[7]]))
+  deepStrictEqual(Object.fromEntries([...latest].filter(([, value]) => value !== null)), {
+    next: 'committed',
+    filler: 'x',
+  })
+  const events = (await link.history(topic)).map(({ event }) => event)
+  ok(events.includes('lost_marker') && events.includes('lost_tombstone'), events.join())
+})
 
 const faults: Readonly<Record<string, (broker: KafkaNode) => Promise<void>>> = {
   'kill -9': async broker => {

@@ -2,23 +2,33 @@
  * Keeps a mirror partition from passing an offset gap that hides a transaction marker or a tombstone. The mirror
  * partition hands it every fetch response before appending. A response without gaps costs no I/O and is not decoded.
  *
- * Nothing here is stored. An incident is durable before its repair is appended, and after a restart the next gap
- * starts an audit that finds whatever is still to repair.
+ * An incident is durable before its repair is appended. After a restart the next gap starts an audit that finds
+ * whatever is still to repair, unless the stored checkpoint shows that nothing can have expired.
  */
 import type { Clock } from '../../../core/clock.ts'
+import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { recordsIn } from '../../../protocol/batches/records-of.ts'
 import { type FetchedBatches, SourceError } from '../../ports/index.ts'
+import { ANY_REPLICA } from '../../state/records/source-epochs-record.ts'
 import type { PartitionFigures } from '../partition/partition-figures.ts'
 import type { RepairParts } from '../partition/repairs.ts'
 import type { VerifiedBatches } from '../partition/verify-batches.ts'
 import type { AuditQueue } from './audit-queue.ts'
+import { BackgroundAudit } from './background-audit.ts'
 import { type Compaction, compactionOf, stricterOf } from './compaction.ts'
 import { fillGap, fillGaps, type PendingRepairs } from './fill-gaps.ts'
 import { type AuditRequest, type AuditResult, auditGaps, lastTimestamp } from './gap-audit.ts'
-import { abortedMessage, deletedKeysMessage, NoRoomForMarkers, unknownKeysMessage } from './gap-incidents.ts'
-import { type AuditedCopies, LogScan } from './log-scan.ts'
+import { GapCheckpoint } from './gap-checkpoint.ts'
+import {
+  abortedMessage,
+  deletedKeysMessage,
+  NoRoomForMarkers,
+  otherReplicaMessage,
+  unknownKeysMessage,
+} from './gap-incidents.ts'
+import { type AuditedCopies, LogScan, ScanOutrun } from './log-scan.ts'
 import { findLostMarkers, type LostMarkers } from './lost-markers.ts'
 
 export interface GapGuardOptions extends RepairParts {
@@ -30,6 +40,7 @@ export interface GapGuardOptions extends RepairParts {
   readonly compaction: () => Compaction
   readonly settings: () => { readonly followLogStart: boolean }
   readonly clock: Clock
+  readonly logger: Logger
 }
 
 /** Repeated audits may read this much more than is mirrored. Otherwise catching up would take quadratic time. */
@@ -39,9 +50,14 @@ const urgentAuditsMax = 3
 /** A topic that is not compacted now may have been. Its keys are checked only if that is cheap. */
 const uncompactedOffsetsMax = 1_000_000
 const configAgeMsMax = 1000
+/** How long a partition waits for audits that a live source outruns, before it checks its keys in the background. */
+const outrunMsMax = 2000
+/** Such audits add up unless they are this far apart. */
+const outrunMemoryMs = 60_000
 
 export class GapGuard {
   readonly #options: GapGuardOptions
+  readonly #checkpoint: GapCheckpoint
   #pending: PendingRepairs = { aborts: [], keys: [], timestamp: 0n }
   /** Offsets of markers and tombstones that the last audit saw ahead, descending. They may expire at any time. */
   #expected: number[] = []
@@ -49,56 +65,130 @@ export class GapGuard {
   #safeAtMs = Number.NEGATIVE_INFINITY
   #creditBytes = creditBytesMax
   #urgentAudits = 0
-  /** A gap was passed without a check of the keys, for lack of credit. */
+  /** A gap was passed without a check of the keys, for lack of credit or because the source outruns audits. */
   #owesKeys = false
   /** Deleted keys that were reported and have no room. */
   #unrepaired = 0
-  #leaderEpoch: number | undefined
-  #replica: number | undefined
+  #last: Pick<FetchedBatches, 'replica' | 'leaderEpoch' | 'isFromLeader' | 'highWatermark'> | undefined
+  /** `unknown` until the checkpoint is read. `covered` if it has replaced an audit, until the markers are checked. */
+  #interruption: 'unknown' | 'covered' | undefined
+  /** The lag was measured at a follower that is no longer read, and that may itself have been behind. */
+  #distrustsLag = false
+  /** The audit of the last response, if it took long enough for tombstones to expire. */
+  #slowAudit: { readonly durationMs: number; readonly highWatermark: number } | undefined
+  #outrunMs = 0
+  #outrunAtMs = Number.NEGATIVE_INFINITY
+  /** Set while the keys are checked without holding up the partition. */
+  #background: BackgroundAudit | undefined
   #sourceCompaction: { readonly value: Compaction; readonly atMs: number } | undefined
 
   constructor(options: GapGuardOptions) {
     this.#options = options
+    this.#checkpoint = new GapCheckpoint(options)
   }
 
-  /** To be called when fetching or appending was interrupted. The next gap starts an audit. */
+  /** To be called when fetching or appending was interrupted. The next gap starts an audit, unless the checkpoint covers it. */
   reset(): void {
     this.#pending = { aborts: [], keys: [], timestamp: 0n }
     this.#expected = []
     this.#renew(Number.NEGATIVE_INFINITY)
+    this.#interruption = 'unknown'
+    this.#background?.stop()
+    this.#background = undefined
+    this.#slowAudit = undefined
+    this.#outrunMs = 0
   }
 
   #renew(safeAtMs: number): void {
     this.#safeAtMs = safeAtMs
     this.#creditBytes = creditBytesMax
     this.#urgentAudits = 0
+    this.#interruption = undefined
   }
 
   /** The batches to append for a response. Rejects with NoRoomForMarkers, or if the source cannot be read. */
   async admit(response: FetchedBatches, verified: VerifiedBatches): Promise<{ records: Buffer; isRepaired: boolean }> {
     const { log } = this.#options.copies
     const { logStartOffset, logEndOffset } = log.state()
-    // Each replica of the source is compacted on its own.
-    if (response.leaderEpoch !== this.#leaderEpoch || response.replica !== this.#replica) this.reset()
-    this.#replica = response.replica
-    this.#leaderEpoch = response.leaderEpoch
+    const isSourceIdle = verified.bytes === 0 && response.highWatermark === this.#last?.highWatermark
+    await this.#follow(response, logEndOffset)
     let records = response.records.subarray(0, verified.bytes)
     const isCaughtUp = verified.nextOffset >= response.highWatermark
-    const isOwed = this.#owesKeys && isCaughtUp
+    if (await this.#background?.conclude(records)) this.#owesKeys = false
+    if (this.#owesKeys) this.#background?.start(signal => this.#auditInBackground(response, signal), { isSourceIdle })
+    const isOwed = this.#owesKeys && isCaughtUp && !this.#background
     const isMissing = this.#missesExpected(records, verified)
-    if (logStartOffset === logEndOffset && log.openTransactions().length === 0) {
-      this.reset()
-      this.#safeAtMs = response.receivedMs
-    } else if (isOwed || isMissing || (verified.hasGaps && (await this.#isExposed(response)))) {
+    const keep = () => {
       records = Buffer.from(records)
       response.release?.()
+      return records
+    }
+    if (logStartOffset === logEndOffset && log.openTransactions().length === 0) {
+      this.reset()
+      this.#renew(response.receivedMs)
+      this.#owesKeys = false
+    } else if (isOwed || isMissing || (verified.hasGaps && (await this.#isExposed(response)))) {
       const isUrgent = isMissing && this.#urgentAudits++ < urgentAuditsMax
-      await this.#audit(records, response, isCaughtUp || isUrgent || this.#creditBytes > 0)
+      await this.#audit(keep(), response, !this.#background && (isCaughtUp || isUrgent || this.#creditBytes > 0))
+    } else if (verified.hasGaps && this.#interruption === 'covered' && log.openTransactions().length > 0) {
+      // Markers are cheap to check. A lost one proves that delete.retention.ms was lower for a while.
+      await this.#compare(keep(), response, false)
+      if (this.#pending.aborts.length > 0) await this.#audit(records, response, true)
+      this.#interruption = undefined
     }
     this.#creditBytes = Math.min(creditBytesMax, this.#creditBytes + verified.bytes)
     if (isCaughtUp) this.#renew(response.receivedMs)
-    const isRepaired = verified.hasGaps && this.#pending.aborts.length + this.#pending.keys.length > 0
-    return { records: isRepaired ? fillGaps(records, logEndOffset, this.#pending) : records, isRepaired }
+    if (isCaughtUp) this.#distrustsLag = false
+    await this.#store(response, { isCaughtUp, offset: verified.nextOffset })
+    if (!verified.hasGaps) return { records, isRepaired: false }
+    const isPending = this.#pending.aborts.length + this.#pending.keys.length > 0
+    const filled = isPending ? fillGaps(records, logEndOffset, this.#pending) : records
+    const repaired = (await this.#background?.repair(filled)) ?? filled
+    return { records: repaired, isRepaired: repaired !== records }
+  }
+
+  /** Notes where the response came from, and takes up what was stored before an interruption. */
+  async #follow(response: FetchedBatches, logEndOffset: number): Promise<void> {
+    const { replica, leaderEpoch, isFromLeader, highWatermark, receivedMs } = response
+    const last = this.#last
+    // Each replica of the source is compacted on its own.
+    if (leaderEpoch !== last?.leaderEpoch || replica !== last.replica) this.reset()
+    const hasLeftFollower = last && !last.isFromLeader && last.replica !== replica
+    this.#distrustsLag ||= hasLeftFollower || this.#checkpoint.isOfOtherReplica(response)
+    this.#last = { replica, leaderEpoch, isFromLeader, highWatermark }
+    await this.#checkpoint.validate(response, logEndOffset)
+    const unchecked = this.#checkpoint.uncheckedReplica
+    if (unchecked !== undefined && unchecked !== replica)
+      await this.#options.report('lost_tombstone', otherReplicaMessage(unchecked, replica))
+    if (this.#interruption === 'unknown') {
+      const safeAtMs = this.#checkpoint.safeAtMs()
+      this.#safeAtMs = safeAtMs ?? this.#safeAtMs
+      this.#interruption = safeAtMs === undefined ? undefined : 'covered'
+      this.#owesKeys ||= unchecked !== undefined
+    }
+    const slow = this.#slowAudit
+    this.#slowAudit = undefined
+    if (!slow || highWatermark <= slow.highWatermark) return
+    this.#outrunMs =
+      slow.durationMs + (receivedMs - slow.durationMs - this.#outrunAtMs < outrunMemoryMs ? this.#outrunMs : 0)
+    this.#outrunAtMs = receivedMs
+    if (this.#outrunMs >= outrunMsMax) this.#background ??= new BackgroundAudit(this.#options)
+  }
+
+  /** A gap may be passed only after the stored state stops claiming that it is checked. */
+  async #store(
+    response: FetchedBatches,
+    { isCaughtUp, offset }: { isCaughtUp: boolean; offset: number },
+  ): Promise<void> {
+    const { copies, compaction } = this.#options
+    if (this.#owesKeys) return await this.#checkpoint.saveUnchecked(response.replica)
+    const isPending = this.#pending.aborts.length + this.#pending.keys.length > 0
+    if (isPending || this.#checkpoint.uncheckedReplica !== undefined) return await this.#checkpoint.revoke()
+    const { logStartOffset, logEndOffset } = copies.log.state()
+    if (logStartOffset === logEndOffset || this.#expected.length > 0 || !Number.isFinite(this.#safeAtMs)) return
+    // Whatever the leader lacked then is new on every replica. A follower may have been behind.
+    const replica = isCaughtUp && response.isFromLeader ? ANY_REPLICA : response.replica
+    this.#checkpoint.offer({ atMs: this.#safeAtMs, offset, replica, leaderEpoch: response.leaderEpoch }, compaction())
   }
 
   /** Aborts the transactions that may have ended between the mirror's log end and `next`, which the source deleted. */
@@ -150,40 +240,68 @@ export class GapGuard {
     return stricterOf(this.#sourceCompaction.value, compaction())
   }
 
+  /** Compares the mirror with the source before a gap is passed. Without `withKeys`, the keys are checked later. */
   async #audit(fetched: Buffer, response: FetchedBatches, withKeys: boolean): Promise<void> {
-    const { copies, figures, clock, sourceTopicId } = this.#options
     this.#owesKeys = true
-    if (!withKeys && copies.log.openTransactions().length === 0) return
-    figures.lag.seen(response.highWatermark, response.receivedMs)
-    const result = await this.#queued(fetched.length, async () => {
-      const { isCompacted, deleteRetentionMs } = await this.#compaction()
-      return await auditGaps(
-        { ...copies, replica: response.replica },
-        {
-          fetched,
-          origin: {
-            topicId: sourceTopicId,
-            leaderEpoch: response.leaderEpoch,
-            logStartOffset: response.logStartOffset,
-          },
-          keys: withKeys ? this.#keysToCheck(isCompacted) : 'none',
-          deleteRetentionMs,
-          lagMs: figures.lagsAt(clock.monotonicMs()).lagMs,
-          nowMs: clock.nowMs(),
-          onSourceRead: offset => {
-            figures.auditOffset = offset
-          },
-        },
-      )
-    })
+    this.#interruption = undefined
+    try {
+      if (withKeys) return await this.#compare(fetched, response, true)
+    } catch (error) {
+      if (!(error instanceof ScanOutrun)) throw error
+      this.#background ??= new BackgroundAudit(this.#options)
+    }
+    this.#background?.gapPassed()
+    if (this.#options.copies.log.openTransactions().length > 0) await this.#compare(fetched, response, false)
+  }
+
+  async #compare(fetched: Buffer, response: FetchedBatches, withKeys: boolean): Promise<void> {
+    const { copies, figures, clock } = this.#options
+    const { highWatermark, replica, receivedMs } = response
+    figures.lag.seen(highWatermark, receivedMs)
+    const onSourceRead = (offset: number) => {
+      figures.auditOffset = offset
+    }
+    const result = await this.#queued(fetched.length, async () =>
+      auditGaps({ ...copies, replica }, { ...(await this.#request(response, withKeys)), fetched, onSourceRead }),
+    )
     const { markers, tombstones, timestamp, scan } = result
     await this.#reportMarkers(markers, scan.mirrorEnd)
     this.#pending = { aborts: [...markers.aborts], keys: await this.#reportKeys(result), timestamp }
     this.#expected = [...markers.reliesOn, ...(tombstones?.reliesOn ?? this.#expected)].sort((a, b) => b - a)
     if (!withKeys) return
     this.#creditBytes -= scan.sourceBytes
-    this.#safeAtMs = response.receivedMs
+    this.#safeAtMs = receivedMs
     this.#owesKeys = false
+    const durationMs = clock.monotonicMs() - receivedMs
+    if (2 * durationMs >= (await this.#compaction()).deleteRetentionMs) this.#slowAudit = { durationMs, highWatermark }
+  }
+
+  #auditInBackground(response: FetchedBatches, signal: AbortSignal): Promise<AuditResult> {
+    const { copies, audits } = this.#options
+    const { replica, leaderEpoch, logStartOffset } = response
+    return audits.run(0, signal, async () => {
+      const request = await this.#request({ leaderEpoch, logStartOffset }, true)
+      // The mirror may have caught up since, so its lag no longer says whether tombstones can have expired.
+      const late = { fetched: Buffer.alloc(0), lagMs: Number.POSITIVE_INFINITY, onSourceRead: () => {} }
+      return await auditGaps({ ...copies, replica, signal }, { ...request, ...late })
+    })
+  }
+
+  async #request(
+    { leaderEpoch, logStartOffset }: Pick<FetchedBatches, 'leaderEpoch' | 'logStartOffset'>,
+    withKeys: boolean,
+  ): Promise<Omit<AuditRequest, 'fetched' | 'onSourceRead'>> {
+    const { figures, clock, sourceTopicId } = this.#options
+    const { isCompacted, deleteRetentionMs } = await this.#compaction()
+    const nowMs = clock.monotonicMs()
+    const lagMs = this.#distrustsLag ? null : figures.lagsAt(nowMs).lagMs
+    return {
+      origin: { topicId: sourceTopicId, leaderEpoch, logStartOffset },
+      keys: withKeys ? this.#keysToCheck(isCompacted) : 'none',
+      deleteRetentionMs,
+      lagMs: this.#interruption === 'covered' ? nowMs - this.#safeAtMs : lagMs,
+      nowMs: clock.nowMs(),
+    }
   }
 
   #keysToCheck(isCompacted: boolean): AuditRequest['keys'] {

@@ -35,6 +35,16 @@ export function deletedKeysMessage({
   )
 }
 
+export const passedKeysMessage = ({ deleted, end }: { deleted: number; end: number }): string =>
+  `the source removed tombstones before they were mirrored (delete.retention.ms). Deleted keys: ${deleted}. The ` +
+  `mirror has passed those offsets and has no room for tombstones below offset ${end}, so the keys keep their old ` +
+  'values until later offset gaps take them. Run verify to locate them, then delete them again at the source or ' +
+  'recreate the mirror'
+
+export const otherReplicaMessage = (before: number, now: number): string =>
+  `source broker ${before} may have removed tombstones before they were mirrored. The mirror changed to broker ${now} ` +
+  'before it had checked that, so deleted keys may keep their old values. Run verify'
+
 export const unknownKeysMessage = (sourceStart: number): string =>
   'the source may have removed tombstones before they were mirrored. Keys last written below ' +
   `its log start offset ${sourceStart} cannot be checked and keep their values`

@@ -4,9 +4,9 @@ import { setImmediate as yieldThread } from 'node:timers/promises'
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { verifyBatch } from '../../../protocol/batches/verify-batch.ts'
-import type { MirrorLog, SourceCluster } from '../../ports/index.ts'
+import type { MirrorLog, OpenTransaction, SourceCluster } from '../../ports/index.ts'
 import type { ReadBatch } from '../partition/batch-reader.ts'
-import { askBounds, type BothCopies } from '../partition/compare-batches.ts'
+import type { BothCopies } from '../partition/compare-batches.ts'
 
 export interface AuditedCopies extends BothCopies {
   readonly log: MirrorLog
@@ -21,10 +21,23 @@ const sourceChunkBytes = 16 * 1024 * 1024
 /** How often a scan follows a source that grew and was compacted while it was read. */
 const extensionsMax = 32
 
+/** The source's cleaner removed records ahead of a scan as fast as the scan read them. */
+export class ScanOutrun extends Error {
+  constructor() {
+    super(
+      'the source partition is compacted faster than it can be checked for lost tombstones. Check ' +
+        "mirror.max.bytes.per.second and the source's client quotas",
+    )
+    this.name = 'ScanOutrun'
+  }
+}
+
 export class LogScan {
   readonly copies: AuditedCopies
   readonly sourceStart: number
   readonly mirrorEnd: number
+  /** The mirror's transactions that are open at `mirrorEnd`. */
+  readonly openTransactions: readonly OpenTransaction[]
   /** Bytes read from the source so far. */
   sourceBytes = 0
   /** Called with the offset of each read from the source. */
@@ -36,6 +49,7 @@ export class LogScan {
     this.copies = copies
     this.sourceStart = sourceStart
     this.mirrorEnd = copies.log.state().logEndOffset
+    this.openTransactions = [...copies.log.openTransactions()]
     this.#fetched = fetched
   }
 
@@ -52,15 +66,16 @@ export class LogScan {
   /**
    * What the mirror has yet to append. The cleaner may remove a record in favor of one that is produced during the
    * scan, so the end of the source is requested again until a range has no gaps. Rejects if that never happens.
+   * Without `follows`, the scan ends where the source ends now.
    */
-  async *ahead(): AsyncGenerator<ReadBatch, undefined> {
+  async *ahead({ follows }: { follows: boolean }): AsyncGenerator<ReadBatch, undefined> {
     let next = this.mirrorEnd
     for (const header of batchesIn(this.#fetched)) {
       yield { header, buffer: this.#fetched }
       next = header.lastOffset + 1
     }
     for (let extension = 0; extension <= extensionsMax; extension++) {
-      const { latest } = await askBounds(this.copies)
+      const latest = await this.#sourceEnd()
       if (latest <= next) return
       const free = new FreeOffsets(next)
       for await (const batch of this.#source(next, latest)) {
@@ -68,13 +83,16 @@ export class LogScan {
         yield batch
       }
       free.skipTo(latest)
-      if (free.all === 0) return
+      if (free.all === 0 || !follows) return
       next = latest
     }
-    throw new Error(
-      'the source partition is compacted faster than it can be checked for lost markers and tombstones. Check ' +
-        "mirror.max.bytes.per.second and the source's client quotas",
-    )
+    throw new ScanOutrun()
+  }
+
+  async #sourceEnd(): Promise<number> {
+    const { source, sourceTopic, partition, signal } = this.copies
+    const query = { spec: 'latest', isolation: 'read_uncommitted', signal } as const
+    return (await source.listOffsets(sourceTopic, [partition], query)).get(partition) ?? 0
   }
 
   #source(from: number, to: number): AsyncGenerator<ReadBatch, undefined> {

@@ -63,9 +63,9 @@ export async function findLostMarkers(scan: LogScan, exposure: Exposure): Promis
 }
 
 /** Retention and DeleteRecords can pass a transaction that is still open. Its marker is yet to come. */
-async function endedAtSource({ copies, sourceStart, mirrorEnd }: LogScan): Promise<readonly OpenTransaction[]> {
-  const { log, source, sourceTopic, partition, signal } = copies
-  const open = log.openTransactions()
+async function endedAtSource(scan: LogScan): Promise<readonly OpenTransaction[]> {
+  const { copies, sourceStart, mirrorEnd, openTransactions: open } = scan
+  const { source, sourceTopic, partition, signal } = copies
   if (open.every(({ firstOffset }) => firstOffset >= sourceStart)) return open
   const ongoing = await source.openTransactions(sourceTopic, [partition], signal)
   return open.filter(
@@ -96,7 +96,8 @@ async function findContinuations(
   free.skipTo(deletedTo)
   // Any of the transactions can have ended in a deleted range of this size, whatever follows it.
   if (waiting.size === 0 || free.forMarkers > waiting.size) return { continuations, roomMax: free.forMarkers }
-  for await (const batch of scan.ahead()) {
+  // The cleaner removes batches of a transaction only after its end, so its marker is below the source's present end.
+  for await (const batch of scan.ahead({ follows: false })) {
     const { header } = batch
     free.pass(header)
     if (!waiting.has(header.producerId)) continue

@@ -145,7 +145,7 @@ async function dropSuperseded(scan: LogScan, orphans: Orphans, found: LostTombst
 
 async function* committedAhead(scan: LogScan, orphans: Orphans, free: FreeOffsets): AsyncGenerator<KeyedRecord> {
   const undecided = new Map<bigint, Map<string, KeyedRecord>>()
-  for await (const batch of scan.ahead()) {
+  for await (const batch of scan.ahead({ follows: true })) {
     const { header } = batch
     free.pass(header)
     const waiting = undecided.get(header.producerId) ?? new Map<string, KeyedRecord>()
@@ -160,13 +160,51 @@ async function* committedAhead(scan: LogScan, orphans: Orphans, free: FreeOffset
   }
 }
 
+/**
+ * Those of the keys that still have the value in the mirror which they had when it ended at `end`. The result is not
+ * certain if a transaction that was undecided then has written one of the keys.
+ */
+export async function keysLeftInMirror(
+  scan: LogScan,
+  candidates: readonly Buffer[],
+  end: number,
+): Promise<{ keys: Set<string>; isCertain: boolean }> {
+  const wanted = new Set(candidates.map(key => key.toString('latin1')))
+  const keys = new Set<string>()
+  if (wanted.size === 0) return { keys, isCertain: true }
+  const latest = new Map<string, KeyedRecord & { readonly committedAt: number }>()
+  const undecided = new Map<bigint, KeyedRecord[]>()
+  const commit = (record: KeyedRecord, committedAt: number) => {
+    if (record.offset > (latest.get(record.key)?.offset ?? -1)) latest.set(record.key, { ...record, committedAt })
+  }
+  for await (const batch of scan.mirror(scan.copies.log.state().logStartOffset)) {
+    const { header } = batch
+    const waiting = undecided.get(header.producerId) ?? []
+    if (markerOf(batch) === 'commit') for (const record of waiting) commit(record, header.baseOffset)
+    if (isControl(header)) undecided.delete(header.producerId)
+    else if (isTransactional(header)) undecided.set(header.producerId, waiting)
+    for (const record of keyedRecords(batch).filter(({ key }) => wanted.has(key)))
+      if (isTransactional(header)) waiting.push(record)
+      else commit(record, record.offset)
+  }
+  const open = new Set([...undecided.values()].flat().map(({ key }) => key))
+  let isCertain = open.size === 0
+  for (const { key, offset, isTombstone, committedAt } of latest.values()) {
+    if (isTombstone || offset >= end || open.has(key)) continue
+    if (committedAt < end) keys.add(key)
+    else isCertain = false
+  }
+  return { keys, isCertain }
+}
+
 interface KeyedRecord {
   readonly key: string
   readonly offset: number
   readonly isTombstone: boolean
 }
 
-function* keyedRecords({ buffer, header }: ReadBatch): Generator<KeyedRecord> {
+export function* keyedRecords({ buffer, header }: ReadBatch): Generator<KeyedRecord> {
+  if (isControl(header)) return
   for (const { key, value, offset } of recordsIn(buffer, header))
     if (key !== null) yield { key: key.toString('latin1'), offset, isTombstone: value === null }
 }

@@ -1,9 +1,10 @@
 /** Source-epoch ranges of one mirror partition: which of the source's leader epochs its offsets came with. Used by the mirror partition. */
 
+import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import { epochsRefusal } from '../../state/proposal-rules.ts'
 import { sourceEpochsStateRecord } from '../../state/records/record-codec.ts'
-import type { EpochRange, SourceEpochsRecord } from '../../state/records/source-epochs-record.ts'
+import type { EpochRange, GapState, SourceEpochsRecord } from '../../state/records/source-epochs-record.ts'
 import type { StateJournal } from '../../state/state-journal.ts'
 
 /** Ranges kept per partition; the oldest go first, then a comparison with old offsets needs CRCs. */
@@ -12,7 +13,7 @@ const rangesMax = 1000
 /** Leader epochs kept per partition. */
 const ledEpochsMax = 1000
 
-type LedgerKey = Omit<SourceEpochsRecord, 'ranges' | 'ledEpochs'>
+type LedgerKey = Omit<SourceEpochsRecord, 'ranges' | 'ledEpochs' | 'gaps'>
 
 export interface LedgerOptions {
   readonly desired: DesiredState
@@ -37,6 +38,8 @@ export class EpochLedger {
   readonly #desired: DesiredState
   readonly #journal: StateJournal
   readonly #recordsLed: boolean
+  /** Each write replaces the whole record, so it must start from the result of the last one. */
+  readonly #writes = new SerialQueue()
 
   constructor(key: LedgerKey, options: LedgerOptions) {
     this.#key = key
@@ -73,17 +76,38 @@ export class EpochLedger {
     )
     const ranges = [...alive, ...added].slice(-rangesMax)
     const ledEpochs = isLedKnown ? this.#ledEpochs : [...this.#ledEpochs, log.leaderEpoch].slice(-ledEpochsMax)
-    await this.#write({ ...this.#key, ranges, ledEpochs })
+    await this.#write({ ranges, ledEpochs })
   }
 
   /** Forgets, durably, what is said about offsets from `endOffset` on, which are cut off. */
   async cutTo(endOffset: number): Promise<void> {
     const ranges = this.ranges(endOffset)
-    if (ranges.length < this.#recorded().length) await this.#write({ ...this.#key, ranges, ledEpochs: this.#ledEpochs })
+    if (ranges.length < this.#recorded().length) await this.#write({ ranges })
   }
 
-  #write(record: SourceEpochsRecord): Promise<void> {
-    return this.#journal.report([sourceEpochsStateRecord(record)], leads => epochsRefusal(this.#desired, leads, record))
+  get gaps(): GapState | undefined {
+    const { topicId, partition, sourceClusterId } = this.#key
+    return this.#desired.gapState(topicId, partition, sourceClusterId)
+  }
+
+  /** Resolves when the state is durable. */
+  saveGaps(gaps: GapState | undefined): Promise<void> {
+    return this.#write({ gaps })
+  }
+
+  /** Changes with every state transition of the mirror. */
+  get stateEpoch(): number {
+    const mirrors = [...this.#desired.mirrorsOfTopic(this.#key.topicId)]
+    return mirrors.find(({ state }) => state !== 'STOPPED')?.stateEpoch ?? -1
+  }
+
+  #write(change: Partial<Omit<SourceEpochsRecord, keyof LedgerKey>>): Promise<void> {
+    return this.#writes.run(() => {
+      const record = { ...this.#key, ranges: this.#recorded(), ledEpochs: this.#ledEpochs, gaps: this.gaps, ...change }
+      return this.#journal.report([sourceEpochsStateRecord(record)], leads =>
+        epochsRefusal(this.#desired, leads, record),
+      )
+    })
   }
 
   get #ledEpochs(): readonly number[] {

@@ -4,6 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
+import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { brokerFence, MirrorLogConflict } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
@@ -43,6 +44,8 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   const takeOver = options.alone ? undefined : await awaitClosedSource(context, id)
   if (takeOver?.isFork) context.incidents.count('fork')
   const notes = notesOf(context, id, takeOver)
+  const unchecked = uncheckedGapsWarning(context.desired, context.changes.current(id))
+  if (unchecked !== undefined) notes.push(unchecked)
   const result = await context.operations.run(mirrorQueue(id), () =>
     options.phases.run(async phase => {
       const { topicId } = await accept(context, id, { keeps: keepsRetention(context, id, options), takeOver })

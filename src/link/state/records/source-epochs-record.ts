@@ -9,6 +9,24 @@ export interface EpochRange {
   readonly firstOffset: number
 }
 
+export const ANY_REPLICA = -1
+
+/** A mirror that ends at `offset` or above misses no marker or tombstone until `deleteRetentionMs` after `timeMs`. */
+export interface CheckedGaps {
+  readonly kind: 'checked'
+  readonly timeMs: number
+  readonly offset: number
+  /** The source broker and leader epoch for which this holds, or ANY_REPLICA. */
+  readonly replica: number
+  readonly leaderEpoch: number
+  /** Of the mirror's record. */
+  readonly stateEpoch: number
+  readonly deleteRetentionMs: number
+}
+
+/** `unchecked`: the mirror has passed offset gaps of that source broker, and has yet to check its keys. */
+export type GapState = CheckedGaps | { readonly kind: 'unchecked'; readonly replica: number }
+
 export interface SourceEpochsRecord {
   readonly topicId: Uuid
   readonly partition: number
@@ -20,6 +38,8 @@ export interface SourceEpochsRecord {
    * somebody else. Empty where nobody else can lead.
    */
   readonly ledEpochs: readonly number[]
+  /** Older releases ignore it, and drop it when they write the record. */
+  readonly gaps?: GapState | undefined
 }
 
 /** Newest version that is written and understood. */
@@ -32,12 +52,33 @@ const table = message({
   fields: {
     ranges: array(struct({ epoch: int32(), firstOffset: int64() })),
     ledEpochs: list(int32, { versions: '1+' }),
+    // Each has one element or none.
+    checked: array(
+      struct({
+        timeMs: int64(),
+        offset: int64(),
+        replica: int32(),
+        leaderEpoch: int32(),
+        stateEpoch: int32(),
+        deleteRetentionMs: int64(),
+      }),
+      { tag: 0 },
+    ),
+    unchecked: array(struct({ replica: int32() }), { tag: 1 }),
   },
 })
 
 export function encodeSourceEpochs(record: SourceEpochsRecord): Buffer {
   const ranges = record.ranges.map(({ epoch, firstOffset }) => ({ epoch, firstOffset: BigInt(firstOffset) }))
-  return table.encode({ ranges, ledEpochs: [...record.ledEpochs] }, sourceEpochsVersion)
+  const { gaps } = record
+  const checked = (gaps?.kind === 'checked' ? [gaps] : []).map(one => ({
+    ...one,
+    timeMs: BigInt(one.timeMs),
+    offset: BigInt(one.offset),
+    deleteRetentionMs: BigInt(one.deleteRetentionMs),
+  }))
+  const unchecked = gaps?.kind === 'unchecked' ? [gaps] : []
+  return table.encode({ ranges, ledEpochs: [...record.ledEpochs], checked, unchecked }, sourceEpochsVersion)
 }
 
 /** Throws DecodeError. */
@@ -46,9 +87,20 @@ export function decodeSourceEpochs(
   key: Omit<SourceEpochsRecord, 'ranges' | 'ledEpochs'>,
   version: number,
 ): SourceEpochsRecord {
-  const { ranges, ledEpochs } = table.decode(body, version)
+  const { ranges, ledEpochs, checked, unchecked } = table.decode(body, version)
+  const [gaps]: GapState[] = [
+    ...unchecked.map(({ replica }) => ({ kind: 'unchecked' as const, replica })),
+    ...checked.map(one => ({
+      ...one,
+      kind: 'checked' as const,
+      timeMs: Number(one.timeMs),
+      offset: Number(one.offset),
+      deleteRetentionMs: Number(one.deleteRetentionMs),
+    })),
+  ]
   return {
     ...key,
+    ...(gaps && { gaps }),
     ledEpochs,
     ranges: ranges.map(({ epoch, firstOffset }) => ({ epoch, firstOffset: Number(firstOffset) })),
   }

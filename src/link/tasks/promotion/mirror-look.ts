@@ -1,6 +1,7 @@
 /** One look at a mirror and its source: is anything missing? Promotes decide by it, previews show it. */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { hasUncheckedGaps } from '../../mirror/gaps/gap-checkpoint.ts'
 import { minIsrProblem } from '../../mirror/partition/min-isr.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
@@ -11,6 +12,7 @@ import {
   type SourceCluster,
   type SourceTransaction,
 } from '../../ports/index.ts'
+import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 export interface MirrorLook {
@@ -29,7 +31,7 @@ export interface MirrorLook {
 
 /** The source is asked before the logs are looked at: what a log has then was at the source. Rejects with SourceError. */
 export async function lookAtMirror(
-  { destination }: { readonly destination: Destination },
+  { destination, desired }: { readonly destination: Destination; readonly desired: DesiredState },
   record: MirrorRecord,
   { source, signal }: { readonly source: SourceCluster; readonly signal?: AbortSignal },
 ): Promise<MirrorLook> {
@@ -56,7 +58,10 @@ export async function lookAtMirror(
     const highWatermark = highWatermarks.get(partition) ?? -1
     const transaction = transactions.get(partition)
     const there = { highWatermark, lastStable: lastStable.get(partition) ?? -1, transaction }
-    return waitingFor(log, there) ?? obstacles?.get(partition)
+    const unchecked = hasUncheckedGaps(desired, record, partition)
+      ? 'checking whether the source removed tombstones before they were mirrored'
+      : undefined
+    return waitingFor(log, there) ?? unchecked ?? obstacles?.get(partition)
   })
   const missing = missingPartitions(record, topic?.partitions.length ?? 0)
   if (missing === undefined) return { record, logs, highWatermarks, waiting, warnings }
