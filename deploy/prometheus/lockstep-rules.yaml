@@ -3,6 +3,32 @@
 groups:
   - name: lockstep-mirrors
     rules:
+      - alert: LockstepMirrorUnhealthy
+        expr: |
+          max by (cluster, link, topic) (lockstep_mirror_health{health=~"UNHEALTHY|UNKNOWN"}) == 1
+          unless on (cluster, link)
+          max by (cluster, link) (lockstep_link_state{state=~"UNAVAILABLE|FAILED"}) == 1
+          unless on (cluster, link, topic)
+          max by (cluster, link, topic) (lockstep_mirror_state{state=~"FAILED|STOPPED"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Records of mirror {{ $labels.topic }} do not reach the cluster, or its state is unknown"
+          description: "A failover now may lose records. The health reasons of the mirror name the cause."
+          runbook: docs/alerts.md#lockstepmirrorunhealthy
+      - alert: LockstepMirrorDegraded
+        expr: |
+          count by (cluster, link, reason) (
+            lockstep_mirror_health_reason{reason!~"TASK_FAILING|TOMBSTONES_AT_RISK|LAGGING|NOT_CAUGHT_UP|IN_TRANSITION"}
+            and on (cluster, link, topic)
+            lockstep_mirror_health{health="DEGRADED"} == 1
+          )
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} mirrors of link {{ $labels.link }} are degraded ({{ $labels.reason }})"
+          description: "Records reach the cluster, but with less redundancy or more delay, or a failover cannot be recorded."
+          runbook: docs/alerts.md#lockstepmirrordegraded
       - alert: LockstepMirrorLagging
         expr: |
           max by (cluster, link, topic) (lockstep_mirror_lag_seconds) > 300
@@ -230,6 +256,14 @@ groups:
           summary: "Node {{ $labels.instance }} has received no heartbeat response for {{ $value | humanizeDuration }}"
           description: "After broker.session.timeout.ms (9 s) the node is fenced."
           runbook: docs/alerts.md#lockstepheartbeatslate
+      - alert: LockstepClockSkew
+        expr: max by (cluster, instance) (abs(lockstep_membership_clock_skew_seconds)) > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of node {{ $labels.instance }} differs from the controller's by {{ $value | humanizeDuration }}"
+          description: "Recorded times are wrong, and nodes of earlier releases refuse the node's requests."
+          runbook: docs/alerts.md#lockstepclockskew
       - alert: LockstepMetadataStopped
         expr: max by (cluster, instance) (lockstep_membership_metadata_stopped) == 1
         labels: { severity: critical }

@@ -27,11 +27,11 @@ export const dashboardSections: readonly DashboardSection[] = [
     title: 'Now',
     panels: [
       {
-        title: 'Failed mirrors',
-        text: 'These mirrors need operator action. See the alert LockstepMirrorFailed.',
+        title: 'Unhealthy mirrors',
+        text: 'Mirrors that have failed, whose records do not reach the cluster, or whose health is unknown.',
         kind: 'stat',
         queries: {
-          failed: `count(max by (cluster, link, topic) (lockstep_mirror_state{${ofLinks},state="FAILED"}) == 1) or vector(0)`,
+          mirrors: `count(max by (cluster, link, topic) (lockstep_mirror_health{${ofLinks},health=~"UNHEALTHY|UNKNOWN"}) == 1) or vector(0)`,
         },
         redFrom: 1,
       },

@@ -43,7 +43,7 @@ export async function metricFamilies(): Promise<MetricFamily[]> {
     }),
     membershipMetrics({
       nodeId: 0,
-      observer: { image: joinedImage({ brokers: [lockstepBroker(0)] }), lag: 0, failure: undefined },
+      observer: { image: joinedImage({ brokers: [lockstepBroker(0)] }), lag: 0, failure: undefined, clockSkewMs: 0 },
       membership: { brokerEpoch: -1, heartbeatAgeMs: undefined, lastHeartbeat: undefined, stallsTotal: 0 },
     }),
     storageMetrics({

@@ -5,13 +5,10 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { fetchFailureOf } from '../core/errors.ts'
 import { restError } from './errors.ts'
 import { clientOf } from './login.ts'
-import type { ForwardedRequest, Forwarding } from './ports.ts'
+import { FORWARDED_HEADER, type ForwardedRequest, type Forwarding, SIGNED_TIME_HEADER } from './ports.ts'
 
 /** What is about links: their own resources, and what happens to them. */
 const ABOUT_LINKS = /^\/kafka\/v3\/clusters\/[^/]+\/(?:links|events)(?:[/?:]|$)/
-
-/** Headers by which one node vouches for the sender of a request to another. */
-export const FORWARDED_HEADER = 'x-lockstep-forwarded'
 
 /** Headers of an answer that the client gets too. */
 const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
@@ -29,8 +26,10 @@ export function forwardToCoordinator(app: FastifyInstance, forwarding: Forwardin
     const given = request.headers[FORWARDED_HEADER]
     if (typeof given === 'string') {
       const problem = forwarding.problemOf(given, forwardedPart(request))
-      if (problem !== undefined) throw restError('LOGIN_REFUSED', { reason: problem })
-      return
+      if (problem === undefined) return
+      const time = forwarding.signedTime?.(given, forwardedPart(request))
+      if (time !== undefined) reply.header(SIGNED_TIME_HEADER, time)
+      throw restError('LOGIN_REFUSED', { reason: problem })
     }
     const coordinator = isCoordinator() || !ABOUT_LINKS.test(request.url) ? undefined : forwarding.coordinator()
     if (coordinator) return await passOn(request, reply, { forwarding, ...coordinator })

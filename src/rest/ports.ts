@@ -92,6 +92,8 @@ export const openAccess: AccessCheck = { firstDenied: () => undefined }
 export interface Health {
   /** What still keeps the node from being ready; empty = ready. */
   notReadyReasons(): readonly string[]
+  /** Faults that leave the node ready. */
+  warnings?(): readonly string[]
 }
 
 /** Metric families that other layers contribute to `/metrics`, already in Prometheus text form. */
@@ -137,6 +139,8 @@ export interface Forwarding {
   clientOf(header: string): RestClient | undefined
   /** Why the header is not to be believed; undefined = another node of this cluster has made it, for this request. */
   problemOf(header: string, request: ForwardedRequest): string | undefined
+  /** For a genuine header that was refused only for its time: this node's time, signed, for the sender's retry. */
+  signedTime?(header: string, request: ForwardedRequest): string | undefined
   send(url: string, init: RequestInit): Promise<Response>
 }
 
@@ -146,3 +150,9 @@ export interface TunnelEndpoint {
   acceptControl(socket: WebSocket, isAllowed: () => boolean): void
   acceptData(socket: WebSocket, ticket: string): void
 }
+
+/** The header by which one node vouches for the sender of a request to another. */
+export const FORWARDED_HEADER = 'x-lockstep-forwarded'
+
+/** The response header that carries `Forwarding.signedTime`. */
+export const SIGNED_TIME_HEADER = 'x-lockstep-time'

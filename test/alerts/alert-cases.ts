@@ -24,7 +24,49 @@ const mirrorIn = (state: string) => `lockstep_mirror_state{${mirror},state="${st
 const mirrorFor = (minutes: number, state: string) => ({ [mirrorIn(state)]: forMinutes(minutes) })
 const linkIn = (state: string) => `lockstep_link_state{${node},link="west",state="${state}"}`
 
+const healthIs = (health: string) => `lockstep_mirror_health{${mirror},health="${health}"}`
+const reasonIs = (reason: string) => `lockstep_mirror_health_reason{${mirror},reason="${reason}"}`
+
 const mirrorCases: readonly AlertCase[] = [
+  // No lag series is needed: an unknown lag is absent.
+  ...['UNHEALTHY', 'UNKNOWN'].map(health => ({
+    alert: 'LockstepMirrorUnhealthy',
+    series: { [healthIs(health)]: forMinutes(20), [mirrorIn('FAILED')]: '0x30', [linkIn('UNAVAILABLE')]: '0x30' },
+    quiet: 11,
+    fires: 13,
+    labels: ofMirror,
+  })),
+  // These have alerts of their own.
+  ...[mirrorIn('FAILED'), linkIn('UNAVAILABLE')].map(state => ({
+    alert: 'LockstepMirrorUnhealthy',
+    series: { [healthIs('UNHEALTHY')]: forMinutes(30), [state]: forMinutes(30) },
+    quiet: 18,
+    fires: 'never' as const,
+  })),
+  {
+    alert: 'LockstepMirrorDegraded',
+    series: { [healthIs('DEGRADED')]: forMinutes(30), [reasonIs('BROKER_OUT_OF_SYNC')]: '_x10 1x30' },
+    quiet: 23,
+    fires: 27,
+    labels: `${ofLink},reason="BROKER_OUT_OF_SYNC"`,
+  },
+  {
+    alert: 'LockstepMirrorDegraded',
+    series: { [healthIs('DEGRADED')]: forMinutes(30), [reasonIs('NOT_CAUGHT_UP')]: '_x10 1x30' },
+    quiet: 23,
+    fires: 'never',
+  },
+  // A mirror that has never caught up exports the time since fetching began. The node restarts after ten minutes.
+  ...['LockstepMirrorLagging', 'LockstepMirrorLagGrowing'].map(alert => ({
+    alert,
+    series: {
+      [`lockstep_mirror_lag_records{${mirror},partition="0"}`]: '90000+600x370',
+      [`lockstep_mirror_lag_seconds{${mirror},partition="0"}`]: '0+60x9 0+60x360',
+    },
+    quiet: 11,
+    fires: 360,
+    labels: ofMirror,
+  })),
   {
     alert: 'LockstepMirrorLagging',
     series: {
@@ -263,6 +305,13 @@ const joinedCases: readonly AlertCase[] = [
     quiet: 10,
     fires: 13,
     labels: 'cluster="east",node="1000"',
+  },
+  {
+    alert: 'LockstepClockSkew',
+    series: { [`lockstep_membership_clock_skew_seconds{${node}}`]: '0.2x9 -300x20' },
+    quiet: 13,
+    fires: 16,
+    labels: ofNode,
   },
   {
     alert: 'LockstepHeartbeatsLate',

@@ -23,6 +23,9 @@ export interface MirrorData {
   readonly mirror_status: string
   readonly mirror_topic_error?: string
   readonly reason?: string | null
+  readonly max_lag?: number | null
+  readonly health?: string
+  readonly health_reasons?: readonly { readonly code: string; readonly message: string }[]
 }
 
 /** An entry of a mirror's history (KafkaMirrorStateChange). */

@@ -14,6 +14,7 @@ import { errorName } from '../../protocol/errors.ts'
 import { DecodeError } from '../../protocol/schema/codec-errors.ts'
 import { ReplayLoop } from '../replay-loop.ts'
 import type { ActiveController, QuorumLeader } from './active-controller.ts'
+import { ClockSkew } from './clock-skew.ts'
 import { CommitWaiters } from './commit-waiters.ts'
 import { joinedError } from './joined-errors.ts'
 import { fetchMetadata, type MetadataAnswer } from './metadata-fetch.ts'
@@ -49,6 +50,7 @@ export class MetadataObserver {
   readonly #publications = new SerialQueue()
   readonly #waiters = new CommitWaiters()
   readonly #unapplied = new UnappliedBatches({ offset: 0, epoch: 0 })
+  readonly #skew: ClockSkew
   #highWatermark = -1
   #failure: OperationalError | undefined
   readonly #running: Promise<void>
@@ -57,6 +59,7 @@ export class MetadataObserver {
     this.#options = options
     const { clusterId, logger } = options
     this.#loop = new ReplayLoop({ clusterId: clusterId ?? '', logger, refusesNewerVersions: true })
+    this.#skew = new ClockSkew(options.clock)
     this.#running = this.#run()
   }
 
@@ -68,6 +71,11 @@ export class MetadataObserver {
   /** Committed records that are not in the image yet, as far as answers have told. */
   get lag(): number {
     return Math.max(0, this.#highWatermark - 1 - this.image.offset)
+  }
+
+  /** How far this node's clock is ahead of the active controller's; undefined if unknown. */
+  get clockSkewMs(): number | undefined {
+    return this.#skew.skewMs
   }
 
   /** Why the image stands still for good; undefined while it follows. */
@@ -160,6 +168,7 @@ export class MetadataObserver {
         break
       case 'records':
         this.#unapplied.add(answer.bytes)
+        this.#skew.fetched(answer.bytes, { isCaughtUp: this.#unapplied.end.offset >= answer.highWatermark })
         if (this.#unapplied.bytes > UNAPPLIED_BYTES_MAX) this.#unapplied.drop()
         break
     }

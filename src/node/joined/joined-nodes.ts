@@ -9,12 +9,12 @@ import { type MetadataImage, topicByName } from '../../metadata/metadata-image.t
 import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Health } from '../../rest/ports.ts'
 import { type LedBy, partitionsLedBy, statusReasons } from '../rest/local-node.ts'
-import { controllerFaults, stateTopicFaults } from './cluster-faults.ts'
+import { clockFaults, controllerFaults, stateTopicFaults } from './cluster-faults.ts'
 
 /** A node is ready if it is a broker that may lead, follows the metadata and can serve link requests. */
 export function joinedHealth(of: {
   readonly nodeId: number
-  readonly observer: Pick<MetadataObserver, 'image' | 'failure'>
+  readonly observer: Pick<MetadataObserver, 'image' | 'failure' | 'clockSkewMs'>
   readonly membership: Pick<ClusterMembership, 'brokerEpoch' | 'isServing' | 'heartbeatAgeMs'>
   readonly heartbeatIntervalMs: number
   readonly engine: Pick<Engine, 'statusIsDue' | 'isLoading' | 'faults'>
@@ -38,8 +38,11 @@ export function joinedHealth(of: {
     if (causes.length > 0 || membershipReason() !== undefined) return causes
     return [...engine.faults(), ...stateTopicFaults(observer.image)]
   }
+  // A skew leaves the node ready. A controller with a wrong clock would otherwise take all nodes out of service.
+  const warnings = (): string[] => clockFaults(observer.clockSkewMs)
   return {
-    faults,
+    faults: () => [...faults(), ...warnings()],
+    warnings,
     notReadyReasons() {
       const found = faults()
       if (found.length > 0) return found
@@ -56,14 +59,15 @@ export function joinedNodes(of: {
   readonly image: MetadataImage
   readonly engine: LedBy['engine'] & Pick<LinkEngine, 'ready'>
   readonly notReady: readonly string[]
-  /** Those reasons that are faults of this node. */
+  /** What makes this node unhealthy. Not all of it makes it unready. */
   readonly faults: readonly string[]
 }): NodeView[] {
-  const { nodeId, version, image, engine, notReady } = of
+  const { nodeId, version, image, engine } = of
+  const reasons = [...new Set([...of.notReady, ...of.faults])]
   const coordinator = topicByName(image, stateTopicName)?.partitions[0]?.leader
   return lockstepNodes(image).map(node => {
     const isThis = node.brokerId === nodeId
-    const healthMessage = isThis && notReady.length > 0 ? notReady.join('; ') : messageOfState(node)
+    const healthMessage = isThis && reasons.length > 0 ? reasons.join('; ') : messageOfState(node)
     return {
       nodeId: node.brokerId,
       mode: 'JOINED',

@@ -7,7 +7,7 @@ import type { MetricsSource } from '../../rest/ports.ts'
 
 export interface MembershipFigures {
   readonly nodeId: number
-  readonly observer: Pick<MetadataObserver, 'image' | 'lag' | 'failure'>
+  readonly observer: Pick<MetadataObserver, 'image' | 'lag' | 'failure' | 'clockSkewMs'>
   readonly membership: Pick<ClusterMembership, 'brokerEpoch' | 'heartbeatAgeMs' | 'lastHeartbeat' | 'stallsTotal'>
 }
 
@@ -24,6 +24,10 @@ export function membershipMetrics({ nodeId, observer, membership }: MembershipFi
   const offset = gauge('metadata_offset', 'Last metadata offset that all components of this node have applied')
   const lag = gauge('metadata_lag', 'Committed metadata records that this node has not applied yet')
   const stopped = gauge('metadata_stopped', '1 if this node has stopped applying metadata and must be upgraded')
+  const skew = gauge(
+    'clock_skew_seconds',
+    'How far the clock of this node is ahead of the active controller; NaN until measured',
+  )
   const stalled = new Gauge({
     name: 'lockstep_main_loop_stalled',
     help: '1 if the last heartbeat requested fencing because the main thread was blocked. A blocked node cannot be scraped: see lockstep_node_fenced on other nodes',
@@ -55,6 +59,7 @@ export function membershipMetrics({ nodeId, observer, membership }: MembershipFi
       offset.set(image.offset)
       lag.set(observer.lag)
       stopped.set(observer.failure === undefined ? 0 : 1)
+      skew.set((observer.clockSkewMs ?? Number.NaN) / 1000)
       return registry.metrics()
     },
   }

@@ -4,7 +4,13 @@ import type { Clock } from '../../core/clock.ts'
 import { stateTopicName } from '../../destination/state-topic.ts'
 import { lockstepNode, restUrlOf } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
-import type { ForwardedRequest, Forwarding, RestClient } from '../../rest/ports.ts'
+import {
+  FORWARDED_HEADER,
+  type ForwardedRequest,
+  type Forwarding,
+  type RestClient,
+  SIGNED_TIME_HEADER,
+} from '../../rest/ports.ts'
 import type { NodeSignatures } from './node-signatures.ts'
 
 export interface NodeForwardingOptions {
@@ -12,11 +18,14 @@ export interface NodeForwardingOptions {
   readonly signatures: NodeSignatures
   readonly image: () => MetadataImage
   readonly clock: Clock
+  readonly fetch?: Forwarding['send']
 }
 
 /** A header is believed for so long, by clocks that differ a little; and once. */
 const FRESH_MS = 60_000
 const SEEN_MAX = 100_000
+/** A refusal is immediate. A signed time that arrives later would be inexact. */
+const REFUSAL_MS_MAX = 5000
 
 interface Vouched {
   readonly from: number
@@ -33,6 +42,10 @@ export class NodeForwarding implements Forwarding {
   readonly #o: NodeForwardingOptions
   /** Headers that were believed, with when. */
   readonly #seen = new Map<string, number>()
+  /** Headers from the future that their sender has replaced, with their times. They must never become valid. */
+  readonly #replaced = new Map<string, number>()
+  /** How far the clocks of other nodes are ahead. A request carries the time of the node that checks it. */
+  readonly #skewsMs = new Map<number, number>()
 
   constructor(options: NodeForwardingOptions) {
     this.#o = options
@@ -51,7 +64,7 @@ export class NodeForwarding implements Forwarding {
     const vouched = {
       from: this.#o.nodeId,
       to: nodeId,
-      timeMs: this.#o.clock.nowMs(),
+      timeMs: this.#o.clock.nowMs() + (this.#skewsMs.get(nodeId) ?? 0),
       nonce,
       principal,
       host,
@@ -71,29 +84,61 @@ export class NodeForwarding implements Forwarding {
   }
 
   problemOf(header: string, request: ForwardedRequest): string | undefined {
-    const [text = '', signature = ''] = header.split('.')
-    const given = Buffer.from(signature, 'base64url')
-    if (!this.#o.signatures.isGenuine(signedPart(text, request), given))
-      return 'the forwarding node has a different lockstep.secret.key.file'
+    if (!this.#isGenuine(header, request)) return 'the forwarding node has a different lockstep.secret.key.file'
     const vouched = vouchedOf(header)
     const nowMs = this.#o.clock.nowMs()
     if (!vouched || vouched.to !== this.#o.nodeId) return 'the request is addressed to another node'
     if (Math.abs(nowMs - vouched.timeMs) > FRESH_MS)
-      return 'the forwarded request has expired, or the clocks differ by a minute or more'
-    return this.#isNew(signature, nowMs) ? undefined : 'the forwarded request was replayed'
+      return (
+        `the forwarded request has expired, or the clocks of nodes ${vouched.from} and ${vouched.to} differ by ` +
+        `${Math.round(Math.abs(nowMs - vouched.timeMs) / 1000)} s`
+      )
+    // The nonce identifies the request. A signature has several spellings in base64.
+    const isNew = !this.#replaced.has(vouched.nonce) && this.#isNew(vouched.nonce, nowMs)
+    return isNew ? undefined : 'the forwarded request was replayed'
   }
 
-  send(url: string, init: RequestInit): Promise<Response> {
-    return fetch(url, init)
+  /** The sender repeats the request on receiving this, so it is given only for one that has not run and never will. */
+  signedTime(header: string, request: ForwardedRequest): string | undefined {
+    const vouched = this.#isGenuine(header, request) ? vouchedOf(header) : undefined
+    const nowMs = this.#o.clock.nowMs()
+    if (vouched?.to !== this.#o.nodeId || Math.abs(nowMs - vouched.timeMs) <= FRESH_MS) return undefined
+    for (const [nonce, timeMs] of this.#replaced) if (nowMs - timeMs > FRESH_MS) this.#replaced.delete(nonce)
+    if (this.#seen.has(vouched.nonce) || this.#replaced.size >= SEEN_MAX) return undefined
+    if (vouched.timeMs > nowMs) this.#replaced.set(vouched.nonce, vouched.timeMs)
+    return `${nowMs}.${this.#o.signatures.sign(timePart(vouched, String(nowMs))).toString('base64url')}`
   }
 
-  #isNew(signature: string, nowMs: number): boolean {
+  /** Repeats a request once if the other node proves that it refused it for its time. */
+  async send(url: string, init: RequestInit): Promise<Response> {
+    const { clock, signatures, fetch: transport = fetch } = this.#o
+    const sentMs = clock.monotonicMs()
+    const response = await transport(url, init)
+    const [time, signature = ''] = response.headers.get(SIGNED_TIME_HEADER)?.split('.') ?? []
+    if (time === undefined || clock.monotonicMs() - sentMs > REFUSAL_MS_MAX) return response
+    const headers = new Headers(init.headers)
+    const vouched = vouchedOf(headers.get(FORWARDED_HEADER) ?? '')
+    if (!vouched || !signatures.isGenuine(timePart(vouched, time), Buffer.from(signature, 'base64url'))) return response
+    await response.body?.cancel()
+    this.#skewsMs.set(vouched.to, Number(time) - clock.nowMs())
+    const path = url.replace(/^https?:\/\/[^/]+/, '')
+    const request = { method: init.method ?? 'GET', url: path, body: typeof init.body === 'string' ? init.body : '' }
+    headers.set(FORWARDED_HEADER, this.vouch(request, { client: vouched, nodeId: vouched.to }))
+    return await transport(url, { ...init, headers })
+  }
+
+  #isGenuine(header: string, request: ForwardedRequest): boolean {
+    const [text = '', signature = ''] = header.split('.')
+    return this.#o.signatures.isGenuine(signedPart(text, request), Buffer.from(signature, 'base64url'))
+  }
+
+  #isNew(nonce: string, nowMs: number): boolean {
     for (const [known, timeMs] of this.#seen) {
       if (nowMs - timeMs <= 2 * FRESH_MS && this.#seen.size < SEEN_MAX) break
       this.#seen.delete(known)
     }
-    if (this.#seen.has(signature)) return false
-    this.#seen.set(signature, nowMs)
+    if (this.#seen.has(nonce)) return false
+    this.#seen.set(nonce, nowMs)
     return true
   }
 }
@@ -102,6 +147,10 @@ function signedPart(text: string, { method, url, body }: ForwardedRequest): Buff
   const digest = createHash('sha256').update(body).digest('hex')
   return Buffer.from([text, method, url, digest].join('\n'))
 }
+
+/** Bound to one request. It has no line break, so it cannot be mistaken for the signed part of a request. */
+const timePart = ({ to, nonce }: Vouched, time: string): Buffer =>
+  Buffer.from(JSON.stringify(['time', to, nonce, time]))
 
 function vouchedOf(header: string): Vouched | undefined {
   try {

@@ -53,7 +53,7 @@ async function askNode(other: LockstepNode, forwarding: Pick<Forwarding, 'vouch'
     })
     if (status !== UNAUTHORIZED) return {}
     return {
-      problem: `node ${brokerId} rejected this node's signature: all nodes need the same keys in lockstep.secret.key.file, and clocks within a minute of each other`,
+      problem: `node ${brokerId} rejected this node's signature: all nodes need the same keys in lockstep.secret.key.file, and nodes of earlier releases need clocks within a minute of each other`,
     }
   } catch (error) {
     return {

@@ -10,3 +10,11 @@ test('a node whose REST API cannot be reached is unhealthy, with the network err
   const healthMessage = 'its REST API cannot be reached at http://west:8090: connect ECONNREFUSED'
   deepStrictEqual(await withOtherNodesHealth([node], 1001, { send }), [{ ...node, health: 'UNHEALTHY', healthMessage }])
 })
+
+test('a node that is ready but warns of its clock is unhealthy', async () => {
+  const node = { nodeId: 1002, health: 'HEALTHY', restUrl: 'http://west:8090' } as NodeView
+  const send = async () => Response.json({ status: 'ready', reasons: [], warnings: ['the clock is off'] })
+  deepStrictEqual(await withOtherNodesHealth([node], 1001, { send }), [
+    { ...node, health: 'UNHEALTHY', healthMessage: 'the clock is off' },
+  ])
+})

@@ -13,20 +13,20 @@ export function withOtherNodesHealth(
   return Promise.all(
     nodes.map(async (node): Promise<NodeView> => {
       if (node.nodeId === ownId || node.health !== 'HEALTHY') return node
-      const healthMessage = await whyNotReady(node, http)
+      const healthMessage = await whyUnhealthy(node, http)
       return healthMessage === undefined ? node : { ...node, health: 'UNHEALTHY', healthMessage }
     }),
   )
 }
 
-async function whyNotReady({ restUrl }: NodeView, http: Pick<Forwarding, 'send'>): Promise<string | undefined> {
+async function whyUnhealthy({ restUrl }: NodeView, http: Pick<Forwarding, 'send'>): Promise<string | undefined> {
   try {
     const response = await http.send(`${restUrl}/readyz`, {
       redirect: 'error',
       signal: AbortSignal.timeout(TIMEOUT_MS),
     })
-    const { reasons } = (await response.json()) as { readonly reasons?: readonly string[] }
-    return response.ok ? undefined : (reasons?.join('; ') ?? `/readyz returned ${response.status}`)
+    const { reasons = [], warnings = [] } = (await response.json()) as Record<string, readonly string[] | undefined>
+    return [...reasons, ...warnings].join('; ') || (response.ok ? undefined : `/readyz returned ${response.status}`)
   } catch (error) {
     return `its REST API cannot be reached at ${restUrl}: ${fetchFailureOf(error)}`
   }

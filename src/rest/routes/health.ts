@@ -17,7 +17,9 @@ export function healthRoutes(app: RestApp, context: RestContext): void {
     (_request, reply) => {
       const reasons = context.health.notReadyReasons()
       if (reasons.length > 0) reply.status(503).header('retry-after', '1')
-      return reply.send({ status: reasons.length === 0 ? 'ready' : 'not ready', reasons })
+      const warnings = context.health.warnings?.() ?? []
+      const status = reasons.length === 0 ? 'ready' : 'not ready'
+      return reply.send({ status, reasons, ...(warnings.length > 0 && { warnings }) })
     },
   )
 
