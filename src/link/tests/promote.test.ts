@@ -254,3 +254,51 @@ test('configs and partitions are brought in step before a mirror stops', async (
   equal(world.engine.describeMirror('west', 'orders').numPartitions, 2)
   await world.engine.stop()
 })
+
+// The final syncs ran before the last check of the source, so a partition that was added in between was left out.
+test('a promote does not pass while a source partition is missing, whenever it is added', async () => {
+  for (let addedAt = 1; addedAt <= 6; addedAt++) {
+    const world = await mirroring('orders')
+    let requests = 0
+    world.source.afterListOffsets = () => {
+      if (++requests === addedAt) world.source.growTopic('orders', 2)
+    }
+    await promote(world, ['orders'])
+    await later(world, 100)
+    await world.mirrorAll()
+    await later(world)
+    deepEqual([status(world, 'orders'), world.cluster.topicNamed('orders')?.partitions], ['STOPPED', 2], `${addedAt}`)
+    await world.engine.stop()
+  }
+})
+
+test('dry runs and a failover name the source partitions that the mirror lacks', async () => {
+  const world = await mirroring('orders', 'payments')
+  world.source.growTopic('orders', 3)
+  const missing = /partitions 1 to 2 of source topic "orders"/
+  match((await promote(world, ['orders'], { validateOnly: true }))[0]?.warnings?.join() ?? '', missing)
+  for (const validateOnly of [true, false]) {
+    const selection = { names: ['orders', 'payments'] }
+    const [orders, payments] = await world.engine.alterMirrors('west', 'failover', { selection, validateOnly })
+    match(orders?.warnings?.join() ?? '', missing)
+    ok(!payments?.warnings?.join().includes('leaves out'))
+  }
+  await world.engine.stop()
+})
+
+test('partitions that cannot be created hold a promote, and a failover names them without the source', async () => {
+  const world = await mirroring('orders')
+  world.cluster.growTopic = () => {
+    throw new Error('too few brokers')
+  }
+  world.source.growTopic('orders', 2)
+  await promote(world, ['orders'])
+  await later(world)
+  equal(status(world, 'orders'), 'PENDING_STOPPED')
+  match(world.engine.describeMirror('west', 'orders').reason ?? '', /too few brokers/)
+  world.source.failure = { failure: 'tcp', message: 'connection refused' }
+  const request = { selection: { names: ['orders'] }, validateOnly: false }
+  const [row] = await world.engine.alterMirrors('west', 'failover', request)
+  match(row?.warnings?.join() ?? '', /leaves out partition 1 of source topic "orders"/)
+  await world.engine.stop()
+})

@@ -15,6 +15,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { VerbResult } from '../stop/mirror-positions.ts'
+import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
@@ -48,6 +49,8 @@ export async function alterMirrors(
   fits?.catch(() => {})
   const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
   const plan = { ...request, phases: new Phases(context.clock), joinUnit, fits }
+  // Only the response waits for this check, never the failover.
+  const omitted = request.verb === 'failover' ? findOmittedPartitions(context, link, topics) : undefined
   const [report] = await Promise.all([
     work.prepare?.[request.validateOnly ? 'preview' : 'run'](context, link, topics),
     request.verb === 'failover' &&
@@ -58,7 +61,8 @@ export async function alterMirrors(
     const id = { linkId: link.linkId, mirrorTopic }
     const result = await outcome(context, id, plan)
     const row = { mirrorTopicName: mirrorTopic, lags: lagsOf(id), ...result }
-    return report ? report(row) : row
+    const reported = report?.(row) ?? row
+    return (await omitted)?.(reported) ?? reported
   })
   const ofAll = work.ofAll
   if (!ofAll) return rows

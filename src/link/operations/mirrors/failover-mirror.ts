@@ -104,12 +104,14 @@ export async function continueStop(context: Context, id: MirrorId, phase: Phase)
     const { record, endOffsets, ...report } = await acrossLeaderChanges(context, phase, () =>
       stopMirror(context, id, { ...phase, begin }),
     )
+    context.runtime(id.linkId)?.stopBlockers.delete(record.topicId)
     return { ...resultOf(record.stopPoints, endOffsets), ...report }
   } catch (error) {
     // The topic may have been deleted meanwhile: then its mirror is gone, and that is the answer.
     const record = context.changes.current(id)
     const reason = error instanceof MirrorLogConflict ? `the log is in use: ${error.message}` : messageOf(error)
     const verb = record.stopping?.verb ?? 'failover'
+    context.runtime(id.linkId)?.stopBlockers.set(record.topicId, reason)
     throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, verb, step, reason }, error)
   }
 }
