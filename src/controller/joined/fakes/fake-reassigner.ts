@@ -2,8 +2,10 @@
 import type { NamedPartition, Reassignment } from '../../../metadata/cluster-commands.ts'
 import type { ConfigAlteration, ImageSubscriber } from '../../../metadata/controller-port.ts'
 import { joinedImage } from '../../../metadata/fakes/joined-images.ts'
+import { javaBrokers } from '../../../metadata/lockstep-nodes.ts'
 import { wholeImageDelta } from '../../../metadata/metadata-delta.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../../../metadata/metadata-image.ts'
+import { isCordoned } from '../../../metadata/placement/usable-brokers.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 
 export interface FakeReassignerOptions {
@@ -35,6 +37,9 @@ export class FakeReassigner {
   readonly cluster = {
     alterPartitionReassignments: async (requests: readonly Reassignment[]) =>
       requests.map(({ topic, partition, replicas }) => {
+        // As on Kafka 4.3.2. The cordon of a node is lifted for its assignments.
+        if (javaBrokers(this.image).some(broker => isCordoned(broker) && replicas?.includes(broker.id)))
+          return { topic, partition, errorCode: ErrorCode.INVALID_REPLICA_ASSIGNMENT, errorMessage: 'cordoned' }
         const errorCode = replicas ? this.#reassign(replicas) : this.#cancel()
         return { topic, partition, errorCode, errorMessage: null }
       }),

@@ -5,10 +5,13 @@ import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { ClusterCommands, NamedPartition } from '../../../metadata/cluster-commands.ts'
 import type { Controller, ImageSubscriber } from '../../../metadata/controller-port.ts'
+import { javaBrokers } from '../../../metadata/lockstep-nodes.ts'
 import type { MetadataDelta } from '../../../metadata/metadata-delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
 import { withPreferredLeader } from '../../../metadata/placement/reassignment.ts'
+import { isCordoned, javaReplicas } from '../../../metadata/placement/usable-brokers.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
+import { isCordonRejection } from '../cordon-lift.ts'
 import { LookLoop } from './look-loop.ts'
 import { conditionOf, type MirrorCondition, type MirrorConditionName } from './mirror-conditions.ts'
 import type { TopicOwner } from './topic-owner.ts'
@@ -199,17 +202,7 @@ export class MirrorWatch implements ImageSubscriber {
     }
     // Only who is first can be elected.
     const behind = due.filter(({ placed }) => placed.replicas[0] !== brokerId)
-    if (behind.length > 0)
-      this.#tell(
-        await controller.cluster.alterPartitionReassignments(
-          behind.map(({ topic, partition, placed }) => ({
-            topic: topic.name,
-            partition,
-            replicas: withPreferredLeader(controller.image, placed, brokerId),
-          })),
-        ),
-        due,
-      )
+    if (behind.length > 0) await this.#becomePreferred(behind)
     const partitions = due.map(({ topic, partition }) => ({ topic: topic.name, partition }))
     const answers = await controller.cluster.electLeaders('preferred', partitions)
     this.#tell(answers, due)
@@ -219,6 +212,37 @@ export class MirrorWatch implements ImageSubscriber {
       logger.info('regained the leadership of a mirror partition', { topic, partition })
     const more = returned.length - ALARMS_MAX
     if (more > 0) logger.info('regained the leadership of more mirror partitions', { more })
+  }
+
+  /**
+   * Kafka 4.3.2 and later reject even a change of order that names a cordoned broker. A failover needs a link
+   * coordinator, so Lockstep's own topics then give up that replica if another Kafka broker is in sync.
+   */
+  async #becomePreferred(findings: readonly Finding[]): Promise<void> {
+    const { controller, brokerId, ownerOf, logger } = this.#o
+    const { image, cluster } = controller
+    const requestOf = ({ topic, partition, placed }: Finding) => ({
+      topic: topic.name,
+      partition,
+      replicas: withPreferredLeader(image, placed, brokerId),
+    })
+    const results = await cluster.alterPartitionReassignments(findings.map(requestOf))
+    this.#tell(results, findings)
+    const rejected = new Set(results.filter(isCordonRejection).map(({ topic }) => topic))
+    const cordoned = javaBrokers(image).flatMap(broker => (isCordoned(broker) ? broker.id : []))
+    const retried = findings
+      .filter(
+        ({ topic, condition }) =>
+          rejected.has(topic.name) && ownerOf(topic) === 'own' && condition.name === 'LED_BY_KAFKA',
+      )
+      .filter(({ placed }) => javaReplicas(image, placed.isr).some(id => !cordoned.includes(id)))
+      .map(requestOf)
+      .filter(({ replicas }) => replicas.some(id => cordoned.includes(id)))
+      .map(request => ({ ...request, replicas: request.replicas.filter(id => !cordoned.includes(id)) }))
+    if (retried.length === 0) return
+    const topics = retried.map(({ topic }) => topic)
+    logger.warn('removing cordoned brokers from internal topics, so that this node can lead', { topics, cordoned })
+    this.#tell(await cluster.alterPartitionReassignments(retried), findings)
   }
 
   #tell(

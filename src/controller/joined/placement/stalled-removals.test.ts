@@ -193,3 +193,15 @@ for (const version of ['3.9', '4.3'] as const) {
     }
   })
 }
+
+test('a cordoned broker does not keep the only running node from coordinating, and stays a replica of mirrors', async t => {
+  const placed = { ...EVERYWHERE, leader: 1, isr: [1, 2, 3] }
+  const outcomes = { own: settled(1002, [1, 2, 1001, 1002]), mirror: settled(1001, [1, 2, 3, 1001, 1002]) }
+  for (const owner of ['own', 'mirror'] as const) {
+    const { kafka, settle } = fixture(t, '4.3', { owner, placed, down: [1001] })
+    kafka.changeBroker(3, { cordonedLogDirs: javaBroker(3).logDirs })
+    strictEqual((await settle()).leader, owner === 'own' ? 1002 : 1)
+    kafka.changeBroker(1001, { fenced: false })
+    deepStrictEqual(summary(await settle()), outcomes[owner])
+  }
+})
