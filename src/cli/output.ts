@@ -84,7 +84,8 @@ export function printReport(
 
 /** Prints to standard error, for people only. Standard output keeps its format. */
 export function printWarnings({ format, terminal }: CommandContext, warnings: readonly string[]): void {
-  if (format === 'human') for (const warning of warnings) terminal.err(`Warning: ${plain(warning)}\n`)
+  if (format !== 'human') return
+  for (const warning of warnings) terminal.err(`${wrapText(`Warning: ${plain(warning)}`, terminal.columns())}\n`)
 }
 
 /** Precedes a table that would otherwise look like the result of a real run. Standard output keeps its format. */

@@ -145,6 +145,9 @@ test('brokers that stay in the ISR without fetching make the mirror unhealthy', 
   await produce(1000)
   await advance(12_000)
   deepEqual([health(), mirror().reason, mirror().lagMax], [['UNHEALTHY', 'NOT_REPLICATED'], brokers.blocker, 1000])
+  const { ready, checks } = await world.engine.cutovers.check('west', { selection: { pattern: '.*' } })
+  equal(ready, false)
+  match(checks.find(({ name }) => name === 'mirrors')?.findings[0]?.message ?? '', /UNHEALTHY: no Kafka broker is repl/)
   await world.engine.stop()
 })
 

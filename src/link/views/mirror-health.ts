@@ -188,10 +188,10 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
   else if (lagMs === null)
     yield [
       'NOT_CAUGHT_UP',
-      `the mirror is ${counted(lag, 'record')} behind, and has not caught up ${behindMs ? `in ${duration(behindMs)}` : 'yet'}. ${lagRemedy}`,
+      `a partition is ${counted(lag, 'record')} behind, and has not caught up ${behindMs ? `in ${duration(behindMs)}` : 'yet'}. ${lagRemedy}`,
     ]
   else if (lagMs >= LAGGING_MS)
-    yield ['LAGGING', `the mirror is ${counted(lag, 'record')} and ${duration(lagMs)} behind. ${lagRemedy}`]
+    yield ['LAGGING', `a partition is ${counted(lag, 'record')} and ${duration(lagMs)} behind. ${lagRemedy}`]
 }
 
 const lagRemedy = 'If the lag does not shrink, check bandwidth, throttles and source quotas'

@@ -8,6 +8,7 @@ import { PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
 import { announceDryRun, plain, printWarnings } from '../../output.ts'
 import { UsageError } from '../../usage-error.ts'
+import { dryRunWarnings } from '../mirror-warnings.ts'
 import { isRefused, lossOf, printAlterRows, refusalText } from './alter-rows.ts'
 import { PROMPTS } from './prompts.ts'
 import { printRestoreRows } from './restore-rows.ts'
@@ -40,7 +41,10 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     const prompt = PROMPTS[action]
     if (prompt && !dryRun && !force && context.terminal.interactive) {
       const preview = accepted(await request(true))
-      const warnings = new Set(preview.flatMap(row => row.warnings ?? []))
+      const warnings = new Set([
+        ...dryRunWarnings(preview).map(asSentence),
+        ...preview.flatMap(row => row.warnings ?? []),
+      ])
       const sentences = [...prompt(preview, options).filter(Boolean), ...warnings, 'Continue?']
       if (preview.length > 0) await confirm(context, false, async () => sentences.join(' '))
     }
@@ -58,5 +62,7 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     if (refusal !== undefined) throw names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
   }
 }
+
+const asSentence = (text: string): string => plain(text).replace(/\.?$/, '.')
 
 const accepted = (rows: readonly AlterRow[]): AlterRow[] => rows.filter(row => !isRefused(row))

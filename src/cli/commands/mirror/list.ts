@@ -14,7 +14,6 @@ const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Status Time (ms)', key: 'status_time_ms', value: mirror => mirror.state_time_ms },
   { heading: 'Num Partition', key: 'num_partition', value: mirror => mirror.num_partitions },
   { heading: 'Max Per Partition Mirror Lag', key: 'max_per_partition_mirror_lag', value: maxLag },
-  { heading: 'Health', key: 'health', value: mirror => mirrorHealthOf(mirror).health },
 ]
 
 const STRANDED: Column<MirrorData> = {
@@ -23,6 +22,7 @@ const STRANDED: Column<MirrorData> = {
   value: mirror => mirror.stranded?.records,
 }
 
+const HEALTH: Column<MirrorData> = { heading: 'Health', key: 'health', value: mirror => mirrorHealthOf(mirror).health }
 const REASONS: Column<MirrorData> = {
   heading: 'Reasons',
   key: 'health_reasons',
@@ -37,7 +37,9 @@ interface Options {
 export const listMirrors: CommandAction<Options> = async (context, _args, { link = '-', mirrorStatus }) => {
   const data = await context.admin.listMirrors(link, { status: mirrorStatus?.toUpperCase() })
   const columns = data.some(mirror => mirror.stranded?.records) ? [...COLUMNS, STRANDED] : [...COLUMNS]
-  if (context.format !== 'human') columns.push(REASONS)
+  if (context.format !== 'human') columns.push(HEALTH, REASONS)
+  // One more column rarely fits into 80 characters, so healthy mirrors do without.
+  else if (data.some(mirror => mirrorHealthOf(mirror).reasons.length > 0)) columns.push(HEALTH)
   printRows(context, data, { columns, empty: 'No mirror topics.' })
   warnOfMirrors(context, data)
 }

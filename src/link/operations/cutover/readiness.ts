@@ -25,6 +25,8 @@ const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 const FINAL_SYNCS = new Set(['PartitionSync', 'TopicConfigsSync', 'ConsumerOffsetSync', 'ShareGroupOffsetSync'])
 /** In these states, a group would not resume at its source offset. */
 const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
+/** Health reasons that the checks of tasks and lag report. */
+const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
   const preview = link.promote({ validateOnly: true })
@@ -97,18 +99,27 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
   return [...link.mirrorViews].flatMap(([topic, view]) => {
     if (!view) return finding('FAILED', topic, 'The link has no such mirror topic.')
     const problem = view.status === 'ACTIVE' ? problems.get(topic) : `The mirror is ${view.status}, and must be ACTIVE.`
-    return problem ? finding('FAILED', topic, problem) : []
+    if (problem) return finding('FAILED', topic, problem)
+    return view.health.reasons
+      .filter(({ code }) => !CHECKED_ELSEWHERE.has(code))
+      .map(({ level, message }) => finding('WARNING', topic, `The mirror's health is ${level}: ${message}.`))
   })
 }
 
 function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number): Finding[] {
   return [...mirrorViews].flatMap(([topic, view]) => {
     if (!view || view.status === 'STOPPED') return []
-    if (view.lags.some(({ lagMs }) => lagMs === null))
-      return finding('FAILED', topic, 'The mirror has not caught up yet.')
+    if (view.lagMs === null) {
+      const cause = view.health.reasons.find(({ code, level }) => level !== 'DEGRADED' || code === 'NOT_CAUGHT_UP')
+      return finding(
+        'FAILED',
+        topic,
+        `The mirror is not known to have caught up${cause ? `: ${cause.message}` : ' yet'}.`,
+      )
+    }
     const records = view.lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
     const text = `The last known lag is ${records} records. The mirror was last in sync ${view.lagMs} ms ago`
-    if ((view.lagMs ?? 0) > maxLagMs) return finding('FAILED', topic, `${text} (limit ${maxLagMs} ms).`)
+    if (view.lagMs > maxLagMs) return finding('FAILED', topic, `${text} (limit ${maxLagMs} ms).`)
     return records > 0 ? finding('INFO', topic, `${text}.`) : []
   })
 }
