@@ -2,7 +2,7 @@
 import { ManualClock, sleep } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { seededRandom } from '../../core/random.ts'
-import type { ClusterNodes, NodeEngine } from '../api/node-api.ts'
+import { type ClusterNodes, type NodeEngine, NodeUnreachable } from '../api/node-api.ts'
 import { Engine } from '../engine.ts'
 import {
   type Destination,
@@ -115,7 +115,19 @@ export class TwoNodes {
   #destination(node: NodeId): Destination {
     const destination = this.cluster.destination(new CrashingProcess())
     const leads = (_topicId: string, partition: number) => this.#leader(partition) === node
-    return Object.assign(destination, { leads })
+    const { fence } = destination
+    const { enclose } = fence
+    fence.enclose = async topicId => {
+      await enclose(topicId)
+      for (const partition of this.cluster.topics.get(topicId)?.logs.keys() ?? []) this.leaders[partition] = node
+    }
+    const open = destination.openLog
+    const openLog: Destination['openLog'] = async (topicId, partition) => {
+      const leader = this.#leader(partition)
+      if (leader !== node && this.silent.has(leader)) throw new NodeUnreachable(`node ${leader} is not responding`)
+      return await open(topicId, partition)
+    }
+    return Object.assign(destination, { leads, openLog })
   }
 
   #otherNodes(node: NodeId): ClusterNodes {
@@ -134,7 +146,11 @@ export class TwoNodes {
         reports: () => call('reports', service => service.reports()),
       }
     }
-    return { leading: () => [other(node)], all: () => [other(node)], engine, close: () => {} }
+    const leading: ClusterNodes['leading'] = topicId => {
+      const logs = this.cluster.topics.get(topicId)?.logs ?? []
+      return logs.some((_, partition) => this.#leader(partition) !== node) ? [other(node)] : []
+    }
+    return { leading, all: () => [other(node)], engine, close: () => {} }
   }
 
   #stateLog(node: NodeId): StateLog {

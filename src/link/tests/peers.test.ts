@@ -111,9 +111,29 @@ test('a failover waits until the other node has heard of it, and records what th
   await nodes.stop()
 })
 
-test('a failover that cannot reach the other node says so and goes on when it can', async () => {
+test('a failover takes over the partitions of a node that it cannot reach', async () => {
   const nodes = await mirroring()
   nodes.silent.add(2)
+  const [row] = await alter(nodes, 'failover')
+  deepEqual([row?.errorMessage, row?.partitions.map(({ stopOffset }) => stopOffset)], [null, [3, 3]])
+  deepEqual(nodes.leaders, [1, 1])
+  await nodes.stop()
+})
+
+test('the dry run of a failover warns of a leading node that does not respond, and is not refused', async () => {
+  const nodes = await mirroring()
+  nodes.silent.add(2)
+  const [row] = await alter(nodes, 'failover', true)
+  equal(row?.errorCode, null)
+  match(row?.warnings?.join() ?? '', /unknown, because node 2 is not responding\. The failover takes over/)
+  deepEqual(nodes.leaders, [])
+  await nodes.stop()
+})
+
+test('a failover that can neither reach nor replace the other node says so and goes on when it can', async () => {
+  const nodes = await mirroring()
+  nodes.silent.add(2)
+  nodes.cluster.fence.copying = 'the controller does not respond'
   const [row] = await alter(nodes, 'failover')
   match(row?.errorMessage ?? '', /stop fetching.*node 2 does not answer/)
   nodes.silent.clear()

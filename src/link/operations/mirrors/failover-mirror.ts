@@ -3,6 +3,7 @@
 import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
+import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { brokerFence, MirrorLogConflict } from '../../ports/index.ts'
@@ -13,7 +14,7 @@ import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-r
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../state/transition.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
-import type { VerbResult } from '../stop/mirror-positions.ts'
+import { mirrorPositions, type VerbResult } from '../stop/mirror-positions.ts'
 import { collidingProducers, unprotectedProducers } from '../stop/reset-producers.ts'
 import { openEndingLogs, type StopContext, type StopStep, stopMirror, stopPoint } from '../stop/stop-mirror.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
@@ -138,7 +139,28 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     return { partitions: [], openTransactions: 0, warnings }
   }
   const takeOver = await awaitClosedSource(context, id, 0)
-  const logs = await openEndingLogs(context, record)
+  const { partitions, warnings = [], ...ends } = await previewLogs(context, record)
+  const outlook = await brokerFence(context.destination)?.outlook(record.topicId, 'failover')
+  const preview = {
+    ...ends,
+    partitions: partitions.map(row => ({ ...row, waitingFor: outlook?.obstacles.get(row.partition) ?? null })),
+    warnings: [...notesOf(context, id, takeOver), ...(outlook?.warnings ?? []), ...warnings],
+  }
+  return keepsRetention(context, id, options)
+    ? { ...preview, retentionBytesAtRisk: 0 }
+    : await withRetentionAtRisk(context, record, preview)
+}
+
+/** Where the logs would end. A leading node that does not respond does not block the failover, so it is no refusal. */
+async function previewLogs(context: Context, record: MirrorRecord): Promise<VerbResult> {
+  const logs = await openEndingLogs(context, record).catch((error: unknown) => {
+    if (error instanceof NodeUnreachable) return error
+    throw error
+  })
+  if (logs instanceof NodeUnreachable) {
+    const warning = `The end offsets and open transactions are unknown, because ${logs.message}. The failover takes over that node's partitions, with the records that the Kafka brokers have.`
+    return { ...mirrorPositions(context, record), warnings: [warning] }
+  }
   const endOffsets: number[] = []
   const points = logs.map(opened => {
     const point = stopPoint(context, record, opened)
@@ -146,16 +168,12 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     endOffsets[point.partition] = Math.max(point.stopOffset, opened.log.state().logEndOffset) + markers
     return point
   })
-  const keeps = keepsRetention(context, id, options)
-  const outlook = await brokerFence(context.destination)?.outlook(record.topicId, 'failover')
-  const warnings = [...notesOf(context, id, takeOver), ...(outlook?.warnings ?? [])]
   const unprotected = unprotectedProducers(context.destination, logs)
-  if (unprotected !== undefined)
-    warnings.push(`this node must first take over the leadership of the topic. If that fails, ${unprotected}`)
-  const { partitions: rows, ...result } = resultOf(points, endOffsets)
-  const waiting = rows.map(row => ({ ...row, waitingFor: outlook?.obstacles.get(row.partition) ?? null }))
-  const preview = { ...result, partitions: waiting, warnings }
-  return keeps ? { ...preview, retentionBytesAtRisk: 0 } : await withRetentionAtRisk(context, record, preview)
+  const warnings =
+    unprotected === undefined
+      ? []
+      : [`this node must first take over the leadership of the topic. If that fails, ${unprotected}`]
+  return { ...resultOf(points, endOffsets), warnings }
 }
 
 /** Durable before anything happens: from here on the mirror is never fetched again, whatever dies. */
