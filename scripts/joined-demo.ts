@@ -9,7 +9,7 @@ import { playJoinedOnce } from './joined-demo/once-scene.ts'
 const usage =
   'usage: npm start -- --join [--once]\n' +
   '  --join  run a source Kafka cluster and a Kafka cluster with a joined Lockstep node, until Ctrl-C\n' +
-  '  --once  mirror 200,000 records, kill the source, fail over, compare every replica and exit\n' +
+  '  --once  mirror 200,000 old and new records, promote, let retention run, compare every replica and exit\n' +
   '  --records <count>  number of records (default: 200000)'
 const WITHOUT_JAVA = `The demo with Apache Kafka needs Java 17 or newer (java and javac) and Maven (mvn) on the PATH, which fetches Apache Kafka 4.4.0.
 Without --join the demo needs neither.`

@@ -36,7 +36,13 @@ export async function setUp(stage: DemoStage): Promise<JoinedSet> {
   await kafkaJars(VERSION)
   const opened = new Opened()
   try {
-    const properties = { 'default.replication.factor': String(BROKERS), 'log.retention.ms': '-1' }
+    // Both clusters have their own defaults, which the node's file lacks. The source keeps records for ever.
+    const properties = {
+      'default.replication.factor': String(BROKERS),
+      'log.retention.hours': '24',
+      'log.retention.check.interval.ms': '500',
+      'log.initial.task.delay.ms': '500',
+    }
     const [source, cluster] = await opened.all<[KafkaCluster, KafkaCluster]>([
       KafkaCluster.start({ version: VERSION }),
       KafkaCluster.start({ version: VERSION, brokers: BROKERS, properties }),

@@ -1,19 +1,23 @@
-/** The joined demo as a proof: records through the mirror, the source killed, failover to Kafka's brokers, every replica compared on disk. Called by scripts/joined-demo for --once. */
+/** The joined demo as a proof: old and new records are mirrored and promoted, retention runs, and every replica is compared on disk. Called by scripts/joined-demo for --once. */
 import { join } from 'node:path'
 import { type BatchFacts, factsOnDisk, firstDifference } from '../../src/node/demo/compare-logs.ts'
 import { DemoError } from '../../src/node/demo/demo-error.ts'
 import { type DemoStage, unexpectedEnd } from '../../src/node/demo/demo-stage.ts'
 import { countText, megabytesText, secondsText } from '../../src/node/demo/figures-text.ts'
-import { appendOne, caughtUp, failOver, interrupted } from '../../src/node/demo/mirror-steps.ts'
+import { appendOne, caughtUp, interrupted, stopMirror } from '../../src/node/demo/mirror-steps.ts'
 import { OrderProducer } from '../../src/node/demo/order-producer.ts'
 import { TopicClient } from '../../src/node/demo/topic-client.ts'
+import { buildBatch } from '../../src/protocol/batches/build-batch.ts'
 import { eventually } from '../../test/eventually.ts'
 import { type JoinedSet, setUp, VERSION } from './joined-set.ts'
-import { placesOf } from './topic-places.ts'
+import { createTopic, placesOf } from './topic-places.ts'
 
 const RECORDS_PER_REQUEST = 1000
 /** The mirror is created when so much has been written: it catches up first and follows the rest. */
 const WRITTEN_BEFORE = 0.75
+/** Of the records written before. Both Kafka's default retention and the cluster's would delete them. */
+const AGE_DAYS = 30
+const AGE_MS = AGE_DAYS * 86_400_000
 const PATIENCE = { timeoutMs: 30_000 }
 
 /** Resolves to the line with the figures. Rejects with DemoError at any difference or failure, or the signal's reason. */
@@ -26,10 +30,11 @@ export async function playJoinedOnce(stage: DemoStage, records: number): Promise
     say(`a Lockstep node has joined an Apache Kafka ${VERSION} cluster, data in ${stage.folder}`)
     const play = async () => {
       const { endOffsets, mirroringMs } = await mirrorOrders(stage, set, records)
-      say(`${countText(records)} records written to the source and mirrored to the cluster; killing the source`)
-      await set.source.node(1).kill()
-      await failOver(stage, set.mirror)
-      say('the source is down, the mirror has failed over to the brokers; comparing')
+      say(`${countText(records)} records written to the source and mirrored to the cluster; promoting`)
+      await stopMirror(stage, set.mirror, 'promote')
+      say(`promoted with records that are ${AGE_DAYS} days old; the cluster keeps 1 day by default, the source all`)
+      await awaitRetention(stage, set)
+      say('retention has run on every broker; comparing')
       const { batches, bytes } = await compare(set, { endOffsets, records })
       for (const [partition, expectedOffset] of endOffsets.entries())
         await eventually(() => appendToLeader(stage, set, { partition, expectedOffset }), PATIENCE)
@@ -52,10 +57,12 @@ async function mirrorOrders(
   records: number,
 ): Promise<{ endOffsets: readonly number[]; mirroringMs: number }> {
   const { clock, signal } = stage
-  const producer = new OrderProducer(client, stage)
+  let ageMs = AGE_MS
+  const producer = new OrderProducer(client, { ...stage, clock: { ...clock, nowMs: () => clock.nowMs() - ageMs } })
   const options = { perRequest: RECORDS_PER_REQUEST, signal }
   const before = Math.floor(records * WRITTEN_BEFORE)
   await producer.write(before, options)
+  ageMs = 0
   const beganMs = clock.monotonicMs()
   await node.rest.createMirror(mirror.link, mirror.topic)
   await producer.write(records - before, options)
@@ -63,7 +70,25 @@ async function mirrorOrders(
   return { endOffsets: producer.endOffsets, mirroringMs: clock.monotonicMs() - beganMs }
 }
 
-/** The source as its files lie after the kill, and the files of each broker. */
+/** Writes an equally old record to a topic with the cluster's defaults, and waits until every broker has deleted it. */
+async function awaitRetention({ clock }: DemoStage, { cluster }: JoinedSet): Promise<void> {
+  const topic = 'expiring'
+  const anyBroker = cluster.brokers[0]?.address ?? ''
+  await createTopic(anyBroker, { topic, partitions: 1, replicationFactor: cluster.brokers.length, clock })
+  const batches = buildBatch({ records: [{ timestamp: BigInt(clock.nowMs() - AGE_MS), key: null, value: null }] })
+  await eventually(async () => {
+    const [place] = await placesOf(anyBroker, topic, clock)
+    const client = await TopicClient.connect(cluster.node(place?.leaderId ?? -1).address, topic, clock)
+    await client.append([{ partition: 0, batches }]).finally(() => client.close())
+  }, PATIENCE)
+  for (const { id, dataDirectory } of cluster.brokers)
+    await eventually(async () => {
+      const left = await factsOnDisk(join(dataDirectory, `${topic}-0`))
+      if (left.length > 0) throw new DemoError(`retention has not run on broker ${id}`)
+    }, PATIENCE)
+}
+
+/** The files of the source and of each broker. */
 async function compare(
   { source, cluster, mirror }: JoinedSet,
   of: { readonly endOffsets: readonly number[]; readonly records: number },
@@ -87,7 +112,7 @@ async function compare(
   return { batches: all.length, bytes: all.reduce((sum, batch) => sum + batch.sizeBytes, 0) }
 }
 
-/** Brokers hear of their leadership, and of the fence that is gone, a moment after the failover. */
+/** Brokers hear of their leadership, and of the fence that is gone, a moment after the promote. */
 async function appendToLeader(
   stage: DemoStage,
   { cluster, mirror }: JoinedSet,

@@ -17,14 +17,19 @@ export interface PartitionPlace {
   readonly isr: readonly number[]
 }
 
-/** With one replica. Resolves when every partition is led. */
+/** With one replica by default. Resolves when every partition is led. */
 export async function createTopic(
   address: string,
-  of: { readonly topic: string; readonly partitions: number; readonly clock: Clock },
+  of: {
+    readonly topic: string
+    readonly partitions: number
+    readonly replicationFactor?: number
+    readonly clock: Clock
+  },
 ): Promise<void> {
-  const { topic: name, partitions, clock } = of
+  const { topic: name, partitions, replicationFactor = 1, clock } = of
   await withBroker(address, clock, async broker => {
-    const topic = { name, numPartitions: partitions, replicationFactor: 1, assignments: [], configs: [] }
+    const topic = { name, numPartitions: partitions, replicationFactor, assignments: [], configs: [] }
     const { response } = await broker.send(CreateTopicsApi, { topics: [topic] })
     const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR } = response.topics[0] ?? {}
     if (errorCode !== ErrorCode.NONE) throw new Error(`the topic ${name} cannot be created: ${errorName(errorCode)}`)

@@ -50,10 +50,14 @@ export async function caughtUp(
 }
 
 /** Resolves when the mirror is STOPPED. */
-export async function failOver(stage: DemoStage, { node, link, topic }: StagedMirror): Promise<void> {
+export async function stopMirror(
+  stage: DemoStage,
+  { node, link, topic }: StagedMirror,
+  action: 'failover' | 'promote',
+): Promise<void> {
   const { clock, signal } = stage
   const deadlineMs = clock.monotonicMs() + FAILOVER_MAX_MS
-  await node.rest.failOver(link, topic)
+  await node.rest.stopMirror(link, topic, action)
   for (;;) {
     signal.throwIfAborted()
     const mirror = await node.rest.mirror(link, topic)
@@ -75,12 +79,12 @@ export async function appendOne(
   client: TopicClient,
   { partition, expectedOffset }: { partition: number; expectedOffset: number },
 ): Promise<void> {
-  const value = Buffer.from('{"note":"written after the failover"}')
+  const value = Buffer.from('{"note":"written after the mirror stopped"}')
   const batches = buildBatch({ records: [{ timestamp: BigInt(stage.clock.nowMs()), key: null, value }] })
   const offset = (await client.append([{ partition, batches }])).get(partition)
   if (offset !== expectedOffset)
     throw new DemoError(
-      `${client.topic}-${partition}: the first record after the failover got offset ${offset}, not ${expectedOffset}`,
+      `${client.topic}-${partition}: the first record after the mirror stopped got offset ${offset}, not ${expectedOffset}`,
     )
 }
 

@@ -51,13 +51,13 @@ export class NodeRest {
     )) as MirrorData
   }
 
-  /** Asks for the failover of one mirror; what was accepted continues until the mirror is STOPPED. */
-  async failOver(link: string, topic: string): Promise<void> {
-    const answer = (await this.#call('POST', `/links/${encodeURIComponent(link)}/mirrors:failover`, {
+  /** Requests the failover or promote of one mirror; what was accepted continues until the mirror is STOPPED. */
+  async stopMirror(link: string, topic: string, action: 'failover' | 'promote'): Promise<void> {
+    const answer = (await this.#call('POST', `/links/${encodeURIComponent(link)}/mirrors:${action}`, {
       mirror_topic_names: [topic],
     })) as AlterMirrorsAnswer
     const refused = answer.data.find(row => (row.error_code ?? 0) !== 0)
-    if (refused) throw new DemoError(`the failover of ${topic} was refused: ${refused.error_message}`)
+    if (refused) throw new DemoError(`the ${action} of ${topic} was refused: ${refused.error_message}`)
   }
 
   async #call(method: 'GET' | 'POST', path: string, body?: object): Promise<unknown> {

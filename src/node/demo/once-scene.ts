@@ -4,7 +4,7 @@ import { type BatchFacts, factsByFetch, factsOnDisk, firstDifference } from './c
 import { DemoError } from './demo-error.ts'
 import { type DemoStage, unexpectedEnd } from './demo-stage.ts'
 import { countText, megabytesText, secondsText } from './figures-text.ts'
-import { appendOne, caughtUp, failOver, interrupted } from './mirror-steps.ts'
+import { appendOne, caughtUp, interrupted, stopMirror } from './mirror-steps.ts'
 import type { NodeProcess } from './node-process.ts'
 import { OrderProducer } from './order-producer.ts'
 import { TopicClient } from './topic-client.ts'
@@ -27,7 +27,7 @@ export async function playOnce(stage: DemoStage, records: number): Promise<strin
     const { endOffsets, mirroringMs } = await mirrorOrders(stage, { west, east, records })
     say(`${countText(records)} records written to west and mirrored to east; killing west`)
     await west.kill()
-    await failOver(stage, { node: east, link: LINK, topic: TOPIC })
+    await stopMirror(stage, { node: east, link: LINK, topic: TOPIC }, 'failover')
     say('west is down, east has failed over; comparing')
     const figures = await compare(stage, { west, east, endOffsets, records })
     return (

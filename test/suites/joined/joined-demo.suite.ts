@@ -12,11 +12,12 @@ const script = join(repositoryRoot, 'scripts/joined-demo.ts')
 const play = (options: readonly string[], env: NodeJS.ProcessEnv = process.env) =>
   runTool(process.execPath, [script, '--join', ...options], { env, timeoutMs: 240_000 })
 
-test('with --once every record is on both Kafka brokers as it was on the source, and they take the next one', {
+test('with --once every old and new record is on both Kafka brokers after a promote, and they take the next one', {
   skip,
 }, async () => {
   const { status, stdout, stderr } = await play(['--once', '--records', '20000'])
   strictEqual(status, 0, `${stdout}\n${stderr}`)
+  match(stderr, /promoted with records that are 30 days old.*retention has run on every broker/s)
   match(stdout, /^20,000 records, .* mirrored at .*: source and both Kafka brokers are equal\n$/)
 })
 
