@@ -29,7 +29,10 @@ const flag = (text: string | undefined, otherwise: boolean): boolean =>
 /** From a file that has been validated. */
 export const brokerSettings = (file: ReadonlyMap<string, string>): BrokerSettings => ({
   file,
-  autoCreateTopics: flag(file.get('auto.create.topics.enable'), false),
+  // A joined node follows the brokers' value.
+  get autoCreateTopics() {
+    return flag(file.get('auto.create.topics.enable'), false)
+  },
   deleteTopics: flag(file.get('delete.topic.enable'), true),
   fetchBytesMax: Number(file.get('fetch.max.bytes') ?? 57_671_680),
   fetchSessionSlots: Number(file.get('max.incremental.fetch.session.cache.slots') ?? 1000),

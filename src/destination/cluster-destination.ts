@@ -73,7 +73,6 @@ const DISK_SLOTS = 32
 /** The periodic tasks read a dozen configs of every mirror. This is valid while the image's topics and configs stay. */
 interface ConfigCache {
   readonly image: MetadataImage
-  readonly defaults: Map<string, string | null>
   readonly overrides: Map<Uuid, ReadonlyMap<string, string>>
 }
 
@@ -91,6 +90,8 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   readonly #alterConfigs: AlterTopicConfigs
   readonly #o: ClusterDestinationOptions
   #cache: ConfigCache | undefined
+  /** Valid for one image only, because a joined node's file follows the Kafka brokers. */
+  #defaults: { readonly image: MetadataImage; readonly values: Map<string, string | null> } | undefined
   readonly #diskSlots = new ByteBudget(DISK_SLOTS)
   readonly #listeners = new Set<() => void>()
 
@@ -115,7 +116,9 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   }
 
   defaultTopicConfig(key: string): string | null | undefined {
-    const { image, defaults } = this.#configs()
+    const { image } = this.#o.controller
+    if (this.#defaults?.image !== image) this.#defaults = { image, values: new Map() }
+    const defaults = this.#defaults.values
     const config = defaults.has(key) ? undefined : topicConfigs.get(key)
     const { brokerId, file } = this.#o
     if (config) defaults.set(key, effectiveTopicConfig(config, configLayers(image, { brokerId, file })) ?? null)
@@ -125,7 +128,7 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   #configs(): ConfigCache {
     const { image } = this.#o.controller
     if (this.#cache?.image.configs !== image.configs || this.#cache.image.topics !== image.topics)
-      this.#cache = { image, defaults: new Map(), overrides: new Map() }
+      this.#cache = { image, overrides: new Map() }
     return this.#cache
   }
 

@@ -43,7 +43,7 @@ export function makeBroker(of: NodeBrokerOptions): Broker {
     ...coordinators,
     brokerId,
     authorizer: audited(authorizer, logger),
-    settings: { ...brokerSettings(file), restUrl },
+    settings: Object.assign(brokerSettings(file), { restUrl }),
     logDirectory: { path, space: () => spaceOf(path) },
     loggers,
     logger,

@@ -1,4 +1,5 @@
 /** The plain cluster as REST sees it, over the Controller port and the metadata image. */
+import type { BrokerConfigs } from '../broker/joined/joined-cluster.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
 import {
   ConfigSource,
@@ -21,6 +22,8 @@ import { gateRefusal, kafkaRefusal, requireSuccess } from './rest/kafka-refusal.
 export interface LocalClusterOptions {
   /** Where mirrors have other values than they are meant to have. */
   readonly trueTopicConfigs?: TrueTopicConfigs
+  /** In joined mode, the source of topic defaults. */
+  readonly brokerConfigs?: Pick<BrokerConfigs, 'defaults'>
   readonly controller: Controller
   readonly writeGate: WriteGate
   readonly brokerId: number
@@ -50,11 +53,13 @@ function brokers({ controller, file }: LocalClusterOptions) {
   }
 }
 
-function topics({ controller, brokerId, file, trueTopicConfigs }: LocalClusterOptions) {
+function topics({ controller, brokerId, file, trueTopicConfigs, brokerConfigs }: LocalClusterOptions) {
   const layersOf = (topic: string) => {
+    const defaults = brokerConfigs?.defaults(ConfigResourceType.TOPIC) ?? { brokerId, file }
+    if ('unknown' in defaults) throw kafkaRefusal(ErrorCode.NETWORK_EXCEPTION, defaults.unknown)
     const { image } = controller
     const topicId = image.topicIds.get(topic)
-    return trueLayers(configLayers(image, { brokerId, file, topic }), topicId && trueTopicConfigs?.(topicId))
+    return trueLayers(configLayers(image, { ...defaults, topic }), topicId && trueTopicConfigs?.(topicId))
   }
   return {
     topics: () => [...controller.image.topics.values()].map(topicView).sort((a, b) => (a.name < b.name ? -1 : 1)),

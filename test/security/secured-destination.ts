@@ -19,8 +19,8 @@ export interface SecuredDestination {
 
 /** What docs/joining.md lists, for mirrors and groups of any name: `[resource type, name, pattern type, operations]`. */
 const NODE_RIGHTS = [
-  // CLUSTER_ACTION, ALTER, DESCRIBE, IDEMPOTENT_WRITE
-  [4, 'kafka-cluster', 3, [9, 7, 8, 12]],
+  // CLUSTER_ACTION, ALTER, DESCRIBE, DESCRIBE_CONFIGS, IDEMPOTENT_WRITE
+  [4, 'kafka-cluster', 3, [9, 7, 8, 10, 12]],
   // CREATE, ALTER_CONFIGS, ALTER, DESCRIBE, DESCRIBE_CONFIGS, READ, DELETE
   [2, '*', 3, [5, 11, 7, 8, 10, 3, 6]],
   // WRITE

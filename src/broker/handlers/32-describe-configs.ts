@@ -7,6 +7,9 @@
  * what is set for all brokers. Broker loggers (8): the levels of this node's log. Groups (32) and client metrics (16): every config
  * of theirs, whether or not there is such a group. Values of sensitive properties are never told.
  *
+ * A joined node returns a Kafka broker's response for topics, groups and client metrics. If none responds or the node
+ * lacks the permission, it computes one from the brokers' defaults. If those are unknown too, the result is an error.
+ *
  * Needs DESCRIBE_CONFIGS on the topic or group, for everything else on the cluster. A request for only the broker config
  * `rest.advertised.listeners` needs DESCRIBE on the cluster, like the REST API's list of nodes.
  */
@@ -35,6 +38,7 @@ import {
 import { CLUSTER_NAME, requireAllowed } from '../authorization.ts'
 import { requireConfigAccess } from '../config-access.ts'
 import { type BrokerContext, handlerOf, RequestFailure, type RequestOrigin } from '../handler.ts'
+import { asKafkaBrokers } from '../joined/described-configs.ts'
 import { describeLoggers } from '../logger-configs.ts'
 
 type Resource = DescribeConfigsRequest['resources'][number]
@@ -42,10 +46,10 @@ type ResourceAnswer = DescribeConfigsResponseInput['results'][number]
 
 export const describeConfigs = handlerOf(DescribeConfigsApi, {
   versions: { min: 1, max: 4 },
-  handle: (broker, request, origin) => ({
-    throttleTimeMs: 0,
-    results: request.resources.map(resource => answerFor(broker, { request, resource, origin })),
-  }),
+  async handle(broker, request, origin) {
+    const results = request.resources.map(resource => answerFor(broker, { request, resource, origin }))
+    return { throttleTimeMs: 0, results: await asKafkaBrokers(broker, { request, results, image: origin.image }) }
+  },
   failed: (request, errorCode) => ({
     throttleTimeMs: 0,
     results: request.resources.map(resource => refused(resource, errorCode, null)),
@@ -96,7 +100,9 @@ function describe(broker: BrokerContext, { resource, origin }: Asked): Described
   requireConfigAccess(broker, origin, { resource: { type, name }, operation: 'DESCRIBE_CONFIGS' })
   // An empty list of keys means all, as null does.
   const keys = resource.configurationKeys?.length ? resource.configurationKeys : null
-  const from = { brokerId: broker.brokerId, file: broker.settings.file }
+  const own = { brokerId: broker.brokerId, file: broker.settings.file }
+  const defaults = type === ConfigResourceType.BROKER ? undefined : broker.joined?.brokerConfigs?.defaults(type)
+  const from = defaults && 'file' in defaults ? defaults : own
   switch (type) {
     case ConfigResourceType.TOPIC: {
       const problem = topicNameProblem(name)

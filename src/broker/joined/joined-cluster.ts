@@ -1,10 +1,25 @@
 /** What the broker of a node that joined an Apache Kafka cluster is given of that cluster; node/ makes it, and without it the broker is a cluster of its own. */
 import type { ClientRequest } from '../../controller/joined/request-forwarding.ts'
 import type { TrueTopicConfigs } from '../../metadata/config-resolution.ts'
+import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/messages/32-describe-configs.ts'
 import type { VersionRange } from '../../protocol/schema/version-range.ts'
 import type { ReadRedirect } from '../read-redirect.ts'
 
+/** The Kafka broker whose defaults a node reports, with its file, or the reason why they are unknown. */
+export type ConfigDefaults =
+  | { readonly brokerId: number; readonly file: ReadonlyMap<string, string> }
+  | { readonly unknown: string }
+
+/** Configs as the Kafka brokers have them. They depend on the brokers' files and version, which the metadata lacks. */
+export interface BrokerConfigs {
+  /** Sends the request to a Kafka broker under the node's own principal. Resolves to no results if none responds. */
+  describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse['results']>
+  defaults(resourceType: number): ConfigDefaults
+}
+
 export interface JoinedCluster {
+  /** Absent: the node reports the defaults of its own file. */
+  readonly brokerConfigs?: BrokerConfigs | undefined
   /**
    * Passes a client's request on to the active controller, which judges it by the client's own rights. Resolves to the body of the
    * answer; rejects with an OperationalError of `controller/joined`.

@@ -33,9 +33,11 @@ function check(image: MetadataImage) {
 
 test('a broker that answers is enough, and those that do not are named', async t => {
   const port = await startRaw(t, answerVersions)
-  deepStrictEqual(await check(imageOf(brokerAt(1, port))), { problems: [], warnings: [] })
+  const alone = await check(imageOf(brokerAt(1, port)))
+  deepStrictEqual([alone.problems, alone.warnings.length], [[], 1])
+  match(alone.warnings[0] ?? '', /settings cannot be compared .*DescribeConfigs/)
   const { problems, warnings } = await check(imageOf(brokerAt(1, port), brokerAt(2, 1)))
-  deepStrictEqual([problems, warnings.length], [[], 1])
+  deepStrictEqual([problems, warnings.length], [[], 2])
   match(warnings[0] ?? '', /^broker 2 cannot be reached on its listener PLAINTEXT: .*refused/)
 })
 

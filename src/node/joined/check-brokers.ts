@@ -5,6 +5,8 @@ import { allowAll } from '../../metadata/authorizer.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { NodeSettings } from '../settings.ts'
+import { readBrokerFile } from './broker-file.ts'
+import { fileDifferences } from './check-broker-files.ts'
 import { permissionProblems } from './check-own-topics.ts'
 import { clusterConnections } from './cluster-connections.ts'
 import type { JoinedSettings } from './joined-settings.ts'
@@ -21,11 +23,11 @@ export async function checkBrokers(
   joined: JoinedSettings,
   image: MetadataImage,
 ): Promise<BrokersVerdict> {
-  const { failures, reached, problems } = await reach(settings, joined, image)
+  const { failures, reached, problems, differences } = await reach(settings, joined, image)
   const unreached = failures.map(
     ({ id, reason }) => `broker ${id} cannot be reached on its listener ${joined.brokers.name}: ${reason}`,
   )
-  const warnings = aclWarnings(settings, image)
+  const warnings = [...aclWarnings(settings, image), ...differences]
   // One that is down, or about to be, keeps nobody from joining.
   return reached > 0 ? { problems, warnings: [...unreached, ...warnings] } : { problems: unreached, warnings }
 }
@@ -45,7 +47,13 @@ async function reach(
     const reached = others.filter(({ id }) => failures.every(failure => failure.id !== id))
     const [first] = reached
     const problems = first && image.acls.size > 0 ? await permissionProblems(await connections.to(first.id)) : []
-    return { failures: failures.sort((a, b) => a.id - b.id), reached: reached.length, problems }
+    const differences = await Promise.all(
+      reached.map(async ({ id }) => readBrokerFile(await connections.to(id), id)),
+    ).then(
+      files => fileDifferences(file, joined.brokers.name, files),
+      error => [`the brokers' settings cannot be compared with this node's: ${messageOf(error)}`],
+    )
+    return { failures: failures.sort((a, b) => a.id - b.id), reached: reached.length, problems, differences }
   } finally {
     await connections.close()
   }

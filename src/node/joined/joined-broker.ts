@@ -1,7 +1,7 @@
 /** What is different about the broker of a joined node: clients' requests go on to the controller, consumers to other brokers, and it coordinates nothing. Wired at start. */
 
 import { Gauge, Registry } from 'prom-client'
-import type { JoinedCluster } from '../../broker/joined/joined-cluster.ts'
+import type { BrokerConfigs, JoinedCluster } from '../../broker/joined/joined-cluster.ts'
 import { ReplicaRedirect } from '../../broker/joined/replica-redirect.ts'
 import type { ControllerQuestions } from '../../controller/joined/controller-questions.ts'
 import { forwardRequest } from '../../controller/joined/request-forwarding.ts'
@@ -19,10 +19,12 @@ export function joinedCluster({
   questions,
   clock,
   trueTopicConfigs,
+  brokerConfigs,
 }: {
   questions: ControllerQuestions
   clock: Clock
   trueTopicConfigs: TrueTopicConfigs
+  brokerConfigs?: BrokerConfigs
 }): {
   readonly cluster: JoinedCluster
   readonly metrics: MetricsSource
@@ -38,6 +40,7 @@ export function joinedCluster({
     },
     controllerVersions: apiKey => questions.servedVersions(apiKey),
     trueTopicConfigs,
+    brokerConfigs,
     readRedirect,
   }
   return { cluster, metrics: clientMetrics(() => ({ ...readRedirect.figures, forwarded })) }

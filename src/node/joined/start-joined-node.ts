@@ -13,6 +13,7 @@ import { linkWriteGate } from '../../destination/link-write-gate.ts'
 import { inCallingThread } from '../../log/calling-thread.ts'
 import { nodeFileSystem } from '../../log/node-file-system.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
+import type { Controller } from '../../metadata/controller-port.ts'
 import { lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
 import { ProducerIds } from '../../replica/producer-ids.ts'
 import { endAsDuplicate } from '../fatal-errors.ts'
@@ -33,6 +34,7 @@ import { sourceMetrics } from '../source-metrics.ts'
 import type { Startup } from '../startup.ts'
 import { monitorDisk, storageMetrics, storageProblems } from '../storage-health.ts'
 import { setAsideStrayLogs } from '../stray-logs.ts'
+import { BrokerDefaults } from './broker-defaults.ts'
 import { aclWarnings } from './check-brokers.ts'
 import { clusterConnections } from './cluster-connections.ts'
 import { staleMetadata } from './cluster-faults.ts'
@@ -68,8 +70,10 @@ export async function startJoinedNode(
   environment: NodeEnvironment,
   startup: Startup,
 ): Promise<RunningNode> {
-  const start = { settings, environment, startup }
-  const cluster = await enterCluster(start)
+  const entered = await enterCluster({ settings, environment, startup })
+  const brokerConfigs = await followBrokerDefaults({ settings, environment, startup }, entered.controller)
+  const cluster = { ...entered, brokerConfigs }
+  const start = { settings: { ...settings, kafka: brokerConfigs.properties }, environment, startup }
   const storage = await openReplicas(start, cluster)
   const links = await makeLinks(start, cluster, storage)
   const serving = await serveClients(start, { ...cluster, ...storage, ...links })
@@ -81,7 +85,7 @@ export async function startJoinedNode(
   return { clusterId, kafkaAddresses: addressesOf(serving.servers), restUrl, close: () => startup.stop() }
 }
 
-type Cluster = Awaited<ReturnType<typeof enterCluster>>
+type Cluster = Awaited<ReturnType<typeof enterCluster>> & { readonly brokerConfigs: BrokerDefaults }
 type Storage = Awaited<ReturnType<typeof openReplicas>>
 type Links = Awaited<ReturnType<typeof makeLinks>>
 type Serving = Awaited<ReturnType<typeof serveClients>>
@@ -104,6 +108,22 @@ async function enterCluster({ settings, environment, startup }: Start) {
     membership.membership.diskChanged(failed),
   )
   return { fs, store, disk, life, clusterId, ...membership }
+}
+
+async function followBrokerDefaults(
+  { settings, environment: { logger }, startup }: Start,
+  controller: Pick<Controller, 'image'>,
+): Promise<BrokerDefaults> {
+  const { nodeId, kafka: file, joined } = settings
+  const image = () => controller.image
+  const connections = await clusterConnections({ nodeId, joined, file, image, clock })
+  const defaults = new BrokerDefaults({ own: file, image, connections, clock, logger })
+  startup.onStop('broker defaults', () => {
+    defaults.close()
+    return connections.close()
+  })
+  await defaults.start()
+  return defaults
 }
 
 /** The partitions of this node, and the way to the brokers that lead or follow them. */
@@ -167,6 +187,7 @@ async function serveClients({ settings, environment, startup }: Start, of: Clust
   const answerBudget = new ByteBudget(settings.answerBytesMax)
   const { cluster: joined, metrics } = joinedCluster({
     ...{ questions: of.questions, clock },
+    brokerConfigs: of.brokerConfigs,
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
   })
   const parts = { controller, replicas, producerIds, writeGate, coordinators, answerBudget, joined }
@@ -225,6 +246,7 @@ async function serveRest(
   const { groups } = coordinators
   const plain = restPorts({
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
+    brokerConfigs: of.brokerConfigs,
     placement: joinedPlacement({ controller, ...of.placement }),
     ...{ brokerId: nodeId, file, controller, writeGate, replicas, groups, hasAuthorizer, version, advertisedUrl },
     health,

@@ -1,0 +1,143 @@
+/** Keeps a joined node's defaults equal to those of the Kafka brokers, and passes DescribeConfigs on to them. */
+import type { BrokerConfigs, ConfigDefaults } from '../../broker/joined/joined-cluster.ts'
+import type { Connection } from '../../client/shared-requests.ts'
+import { abortable } from '../../core/abort.ts'
+import { type Clock, sleep } from '../../core/clock.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Logger } from '../../core/logger.ts'
+import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
+import { type BrokerImage, ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
+import { topicConfigs } from '../../metadata/topic-configs.ts'
+import {
+  DescribeConfigsApi,
+  type DescribeConfigsRequest,
+  type DescribeConfigsResponse,
+} from '../../protocol/messages/32-describe-configs.ts'
+import { type BrokerFile, CANNOT_DESCRIBE, isLogLayout, readBrokerFile, withBrokerFile } from './broker-file.ts'
+
+export interface BrokerDefaultsOptions {
+  /** The node's own properties file. */
+  readonly own: ReadonlyMap<string, string>
+  readonly image: () => MetadataImage
+  /** Connections of their own, so that requests of clients do not delay those of links. */
+  readonly connections: { to(brokerId: number): Promise<Connection> }
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+const POLL_MS = 1000
+const REQUEST_MS = 2000
+/** A missing permission may be granted at any time. */
+const PARTIAL_READ_MS = 60_000
+
+export class BrokerDefaults implements BrokerConfigs {
+  readonly #options: BrokerDefaultsOptions
+  readonly #applied: Map<string, string>
+  readonly #closing = new AbortController()
+  #read:
+    | { readonly of: BrokerFile; readonly file: Map<string, string>; readonly epoch: number; readonly atMs: number }
+    | undefined
+  #problem = 'no Kafka broker has responded yet'
+  /** The broker whose last request failed. It is tried last. */
+  #failedId: number | undefined
+
+  constructor(options: BrokerDefaultsOptions) {
+    this.#options = options
+    // Until the brokers' retention is known, the node's own must not delete from a partition that it happens to lead.
+    this.#applied = new Map([...options.own, ['log.retention.ms', '-1'], ['log.retention.bytes', '-1']])
+  }
+
+  /** The properties that the node applies. The map changes in place when a broker restarts with another file. */
+  get properties(): ReadonlyMap<string, string> {
+    return this.#applied
+  }
+
+  /** Resolves after the first attempt. A node must start, and fail over, also while no broker responds. */
+  async start(): Promise<void> {
+    await this.#refresh()
+    void this.#poll()
+  }
+
+  close(): void {
+    this.#closing.abort()
+  }
+
+  defaults(resourceType: number): ConfigDefaults {
+    const read = this.#read
+    const isKnown = read && (read.of.effective !== undefined || resourceType === ConfigResourceType.TOPIC)
+    if (isKnown) return { brokerId: read.of.brokerId, file: read.file }
+    return { unknown: `The defaults of the Kafka brokers are unknown: ${read ? CANNOT_DESCRIBE : this.#problem}` }
+  }
+
+  async describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse['results']> {
+    const [broker] = this.#brokers()
+    if (!broker) return []
+    const described = this.#request(broker.id, connection => connection.send(DescribeConfigsApi, request))
+    return await described.then(
+      ({ response }) => response.results,
+      () => [],
+    )
+  }
+
+  async #poll(): Promise<void> {
+    const { signal } = this.#closing
+    for (;;) {
+      await sleep(this.#options.clock, POLL_MS, signal)
+      if (signal.aborted) return
+      await this.#refresh()
+    }
+  }
+
+  /** A file changes only with a restart, which gives the broker a new epoch. */
+  async #refresh(): Promise<void> {
+    const { own, clock, logger } = this.#options
+    const read = this.#read
+    const isDue = !read || (!read.of.effective && clock.monotonicMs() - read.atMs >= PARTIAL_READ_MS)
+    for (const { id, epoch } of this.#brokers().filter(({ epoch }) => isDue || epoch > read.epoch)) {
+      try {
+        const of = await this.#request(id, connection => readBrokerFile(connection, id))
+        this.#read = { of, file: withBrokerFile(own, of), epoch, atMs: clock.monotonicMs() }
+        this.#apply(this.#read.file)
+        return
+      } catch (error) {
+        const problem = `broker ${id}: ${messageOf(error)}`
+        if (!this.#closing.signal.aborted && !read && !this.#problem.startsWith('broker '))
+          logger.warn('could not read the defaults of the Kafka brokers yet', { problem })
+        this.#problem = problem
+      }
+    }
+  }
+
+  #apply(file: ReadonlyMap<string, string>): void {
+    const layout = [...this.#options.own].filter(([name]) => isLogLayout(name))
+    this.#applied.clear()
+    for (const [name, value] of file) this.#applied.set(name, value)
+    // The brokers' log.roll.ms would outrank the node's log.roll.hours.
+    for (const { synonyms } of topicConfigs.values())
+      if (synonyms.some(({ name }) => layout.some(([own]) => own === name)))
+        for (const { name } of synonyms) this.#applied.delete(name)
+    for (const [name, value] of layout) this.#applied.set(name, value)
+  }
+
+  /** The broker that started last comes first, because it has the newest file. */
+  #brokers(): BrokerImage[] {
+    const hasFailed = ({ id }: BrokerImage): number => Number(id === this.#failedId)
+    return javaBrokers(this.#options.image())
+      .filter(isActiveBroker)
+      .sort((a, b) => hasFailed(a) - hasFailed(b) || b.epoch - a.epoch)
+  }
+
+  async #request<T>(brokerId: number, send: (connection: Connection) => Promise<T>): Promise<T> {
+    const { connections, clock } = this.#options
+    const deadline = new AbortController()
+    const timer = clock.after(REQUEST_MS, () => deadline.abort(new Error(`no response within ${REQUEST_MS} ms`)))
+    try {
+      return await abortable(connections.to(brokerId).then(send), deadline.signal)
+    } catch (error) {
+      this.#failedId = brokerId
+      throw error
+    } finally {
+      timer.cancel()
+    }
+  }
+}
