@@ -61,7 +61,7 @@ export const CONDITIONS: readonly Condition[] = [
       cut(coordinator, 'source')
       cut(other, 'source')
     },
-    mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse'],
+    mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart'],
     blocker: unreachable('source|remote cluster'),
   },
   {

@@ -148,7 +148,7 @@ async function start(opened: Opened): Promise<Site> {
     startJoinedNode(source, { nodeId: 2001, host: paths.hostOf('source'), properties: shared }),
   ])
   const nodes = { 1001: first, 1002: second }
-  const configs = { 'metadata.max.age.ms': '1000' }
+  const configs = { 'metadata.max.age.ms': '1000', 'request.timeout.ms': '8000', 'default.api.timeout.ms': '12000' }
   const asPeer = { ...configs, ...javaProperties(loginOf('peer')) }
   const remote = ({ bootstrap, clusterId }: KafkaCluster) => ({ bootstrap, clusterId })
   await eventually(() => MirrorLink.createSide(first, LINK, { ...remote(source), configs }), { intervalMs: 500 })

@@ -37,7 +37,8 @@ export function endsOnBrokers(
 }
 
 const isGreen = (mirror: MirrorData): boolean =>
-  mirror.mirror_status === 'ACTIVE' && !mirror.reason && mirror.mirror_lags.every(({ lag }) => lag === 0)
+  mirror.health === 'HEALTHY' ||
+  (mirror.mirror_status === 'ACTIVE' && !mirror.reason && mirror.mirror_lags.every(({ lag }) => lag === 0))
 
 /**
  * Resolves to true once the Kafka brokers hold what the source has now, or to false once no node shows the mirror as

@@ -260,3 +260,18 @@ test('a cutover that is not ready does not begin', async () => {
   await rejects(begin(world), /not ready.*connection refused/)
   deepEqual(world.source.admin.acls, [])
 })
+
+test('the readiness report of a silent source ends after default.api.timeout.ms', async () => {
+  const world = await mirroring()
+  const silence = Promise.withResolvers<void>()
+  world.source.silence = silence.promise
+  const report = world.engine.cutovers.check('west', all)
+  await world.settle()
+  await world.clock.advance(60_000)
+  const { ready, checks } = await report
+  silence.resolve()
+  equal(ready, false)
+  deepEqual(checks[0]?.findings, [
+    { status: 'FAILED', subject: 'source', message: 'The check could not run: no response within 60000 ms' },
+  ])
+})

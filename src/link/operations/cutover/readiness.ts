@@ -6,6 +6,7 @@ import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../.
 import { listed } from '../../api/errors.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { brokerFence } from '../../ports/index.ts'
+import { withDeadline } from '../../state/deadline.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
@@ -29,6 +30,10 @@ const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
 const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
+  // A check sends several requests. A source that is silent must not cost the timeout of each.
+  const timeoutMs = link.configs.must('default.api.timeout.ms')
+  const run = (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) =>
+    runCheck(name, onError, () => withDeadline(link.clock, timeoutMs, check))
   const preview = link.promote({ validateOnly: true })
   const acls = link.source.describeAcls(link.signal)
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
@@ -64,7 +69,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
 export const preventsCutover = (status: string, { strict = false }: CutoverRequest): boolean =>
   status === 'FAILED' || (strict && status === 'WARNING')
 
-async function run(
+async function runCheck(
   name: string,
   onError: Finding['status'],
   check: () => Promise<Finding[]>,

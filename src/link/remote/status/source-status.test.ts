@@ -180,7 +180,7 @@ test('a cluster that does not answer is not waited for longer than its time', as
   await clock.advance(readingLimits.timeoutMs)
   const view = await asked
   ok(view.kind === 'failed')
-  match(String(view.error), /longer than 15 s/)
+  match(String(view.error), /did not respond within 15 s/)
 })
 
 test('whoever asks while it is being read shares the answer only if it is new enough', async () => {

@@ -94,7 +94,7 @@ export class SourceStatus {
   async #question(nowMs: number): Promise<SourceStatusView> {
     const timeout = new AbortController()
     const { timeoutMs } = readingLimits
-    const late = new SourceError('timeout', `reading it took longer than ${timeoutMs / 1000} s`)
+    const late = new SourceError('timeout', `the remote cluster did not respond within ${timeoutMs / 1000} s`)
     const timer = this.#o.clock.after(timeoutMs, () => timeout.abort(late))
     const signal = AbortSignal.any([timeout.signal, this.#closing.signal])
     try {
