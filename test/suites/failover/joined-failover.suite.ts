@@ -4,6 +4,7 @@
  */
 import { deepStrictEqual, match, ok, partialDeepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../src/protocol/errors.ts'
@@ -16,10 +17,10 @@ import { CollidingProducers, PLANTED, produceBatch } from '../../scenarios/colli
 import { lockstep } from '../../scenarios/command-line.ts'
 import { eagerCleaner } from '../../scenarios/compacted-topic.ts'
 import { isResetMarker } from '../../scenarios/handed-over.ts'
-import { JoinedMirrors } from '../../scenarios/joined-mirrors.ts'
+import { JoinedMirrors, javaReplicasOf } from '../../scenarios/joined-mirrors.ts'
 import { type JoinedWorld, startJoinedWorld } from '../../scenarios/joined-world.ts'
 import { batchField, dumpLog } from '../../scenarios/logs.ts'
-import { MirrorLink } from '../../scenarios/mirror-link.ts'
+import { type MirrorData, MirrorLink } from '../../scenarios/mirror-link.ts'
 import { batchesOf } from '../../scenarios/peers-world.ts'
 import type { TopicOptions } from '../../scenarios/topic-side.ts'
 
@@ -110,27 +111,36 @@ test('a promote resets exactly the colliding ids, and verify ignores the markers
   match(await cli('verify', 'promoted'), /equal/i)
 })
 
-test('the reset survives the log cleaner and reaches a new replica', { skip }, async () => {
+/** Returns once the leader's cleaner has made the pass that would also remove an ordinary marker of the topic. */
+async function compact(topic: string): Promise<void> {
   const { here } = world
-  await promoted('compacted', { configs: { 'cleanup.policy': 'compact' } })
-  await moveTo('compacted', 1)
-  await here.alterConfigs('compacted', {
+  await here.alterConfigs(topic, {
+    'cleanup.policy': 'compact',
     'delete.retention.ms': '1',
     'segment.ms': '100',
     'min.cleanable.dirty.ratio': '0',
   })
   const write = (key: string, value: string | null) =>
-    here.produce('compacted', { idempotent: false, records: [{ key, value }] })
+    here.produce(topic, { idempotent: false, records: [{ key, value }] })
   await write('deleted', null)
-  // The pass that removes this tombstone would also remove an ordinary marker before it.
   await eventually(async () => {
     await write('filler', 'rolls the segment')
-    const consumed = await here.consume('compacted', { content: true })
+    const consumed = await here.consume(topic, { content: true })
     ok(consumed[0]?.records.every(row => row[6] !== 'deleted'))
   })
-  await moveTo('compacted', 2)
-  await producers.assertUnharmed('compacted')
-})
+}
+
+for (const [topic, policy] of [
+  ['compacted', 'compact'],
+  ['compacted-later', 'delete'],
+] as const)
+  test(`the reset of '${topic}' survives the log cleaner and reaches a new replica`, { skip }, async () => {
+    await promoted(topic, { configs: { 'cleanup.policy': policy } })
+    await moveTo(topic, 1)
+    await compact(topic)
+    await moveTo(topic, 2)
+    await producers.assertUnharmed(topic)
+  })
 
 /** The write fence lets through a batch as small as a transaction marker. */
 const tinyBatch = (): Buffer =>
@@ -233,12 +243,36 @@ test('the reset survives a broker restart, which reloads the producer snapshot',
   await producers.assertUnharmed('restarted')
 })
 
+test("Kafka's cleaner compacts Lockstep's own topics", { skip }, async () => {
+  const topics = ['__lockstep_state', '__lockstep_status']
+  const eager = { 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '1' }
+  for (const topic of topics) await world.here.alterConfigs(topic, eager)
+  // The records about this mirror roll the segments.
+  await promoted('rolls-state')
+  for (const topic of topics) {
+    const brokers = (await mirrors.view(topic)).flatMap(javaReplicasOf)
+    ok(brokers.length > 0)
+    for (const broker of brokers) {
+      const checkpoint = join(world.cluster.node(broker).dataDirectory, 'cleaner-offset-checkpoint')
+      await eventually(async () => match(await readFile(checkpoint, 'utf8'), new RegExp(`^${topic} 0 [1-9]`, 'm')))
+    }
+  }
+})
+
+async function stoppedMirrors(): Promise<string[]> {
+  const { data } = (await node.rest.call('GET', `/links/${link.name}/mirrors`)) as { data: MirrorData[] }
+  return data.flatMap(mirror => (mirror.mirror_status === 'STOPPED' ? mirror.mirror_topic_name : [])).sort()
+}
+
 test('a replacement node resets the producers of a mirror that a Kafka broker leads', { skip }, async () => {
   await Promise.all([mirrored('orphaned'), mirroredWithOpenTransaction('orphaned-min-3')])
+  const stopped = await stoppedMirrors()
   await node.stop()
   node = await world.join({ nodeId: NODE_ID + 1 })
   link = MirrorLink.of(node, link.name)
   await link.waitForStatus('orphaned', 'ACTIVE')
+  // The new node has replayed the state that Kafka compacted.
+  deepStrictEqual(await stoppedMirrors(), stopped)
   await eventually(() => link.ask('failover', ['orphaned']))
   await writable('orphaned')
   await producers.assertUnharmed('orphaned')
