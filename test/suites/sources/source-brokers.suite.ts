@@ -86,9 +86,11 @@ async function offsetsAt(broker: number, topic: string): Promise<number[]> {
 test('a follower that is compacted before its leader exposes no aborted record and keeps no deleted key', {
   skip,
 }, async t => {
-  const { sides, link } = world
-  const { source, mirror } = sides
-  const topic = 'redirected-compacted'
+  const { source, mirror } = world.sides
+  const { bootstrap, clusterId } = world.cluster
+  const near = { ...quick, 'client.rack': 'near' }
+  const link = await MirrorLink.create(world.node, 'near', { bootstrap, clusterId, configs: near })
+  const topic = 'racked'
   const leaderCleansAfter = (ms: string) =>
     source.call('alter-configs', { type: 'broker', name: '1', set: { 'log.cleaner.backoff.ms': ms } })
   await leaderCleansAfter('86400000')
