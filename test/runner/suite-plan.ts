@@ -35,7 +35,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'failover/rehearsals': { tests: /a migration of everything/ },
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
   'joined/joined-many-partitions': { env: { LOCKSTEP_JOINED_PARTITIONS: '100' } },
-  'joined/joined-rolling': { tests: /restarted one by one/ },
+  'joined/joined-rolling': { tests: /restarted one by one/, env: { LOCKSTEP_ROUNDS: '1' } },
   'mirroring/kill-loop': { tests: /killed again and again/, env: { LOCKSTEP_ROUNDS: '3' } },
   'mirroring/shapes-joined-kafka-3': { tests: /a chain of three clusters/ },
   'sources/old-sources': { tests: /Kafka 2\.1\.1/ },

@@ -9,7 +9,7 @@ import { eventually } from '../../eventually.ts'
 import type { LockstepNode } from '../../lockstep-process.ts'
 import { skipWithout } from '../../requirements.ts'
 import { activeControllerAt, partitionsAt } from '../../scenarios/broker-view.ts'
-import { chosenSeed } from '../../scenarios/chance.ts'
+import { chosenRounds, chosenSeed } from '../../scenarios/chance.ts'
 import { assertEqualTopics } from '../../scenarios/equality.ts'
 import { type JoinedWorld, startJoinedWorld } from '../../scenarios/joined-world.ts'
 import { Load } from '../../scenarios/load.ts'
@@ -104,7 +104,11 @@ test('brokers and controllers are restarted one by one under load, and every rep
   skip,
 }, async () => {
   const { cluster, there, copies, replica } = world
-  for (const { id, isBroker, dataDirectory } of cluster.nodes) {
+  const active = cluster.node(await activeController())
+  const controllers = [active, ...cluster.nodes.filter(each => !each.isBroker && each !== active)]
+  // LOCKSTEP_ROUNDS=1 restarts only the active controller and one broker.
+  const restarted = [controllers, cluster.brokers].flatMap(ofRole => ofRole.slice(0, chosenRounds(ofRole.length)))
+  for (const { id, isBroker, dataDirectory } of restarted) {
     await cluster.node(id).stop()
     // Written only after a controlled shutdown, which waits for all brokers to follow the metadata.
     if (isBroker) ok(existsSync(join(dataDirectory, '.kafka_cleanshutdown')), `${id} was shut down in peace`)
