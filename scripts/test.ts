@@ -19,11 +19,12 @@ import {
   SHORT_FORMS,
   suitesOfCi,
   totalSeconds,
+  WITHOUT_KAFKA,
 } from '../test/runner/suite-plan.ts'
 import { hasIdleCore, runPool } from '../test/runner/suite-pool.ts'
 import { durationLine, recordSeconds, secondsOf } from '../test/runner/suite-seconds.ts'
 
-/** Suites are processes; two at a time keep a two-core machine busy without starving real brokers. */
+/** Suites are processes. More than two with Kafka clusters would starve the brokers on a two-core machine. */
 const SUITE_CONCURRENCY = 2
 const SUITE_TIMEOUT_MS = 8 * 60_000
 /** A unit test that takes this long hangs. */
@@ -81,8 +82,8 @@ reporter.pipe(process.stdout)
 if (group !== undefined) diagnostic(`this run rotates in ${describeGroup(group)}`)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
 await runInProcess('unit', ['src/**/*.test.ts', 'test/*.test.ts', 'test/unit/**/*.test.ts'], UNIT_TIMEOUT_MS)
-if (runs('suites'))
-  await runPool(suites, { concurrency, run: runSuite, hasIdleCore: values.concurrency ? undefined : hasIdleCore })
+const mayBeExtra = ({ name }: PlannedSuite) => values.concurrency === undefined && WITHOUT_KAFKA.includes(name)
+if (runs('suites')) await runPool(suites, { concurrency, run: runSuite, mayBeExtra, hasIdleCore })
 
 if (isQuick) diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about an hour')
 else for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)

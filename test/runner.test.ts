@@ -14,6 +14,7 @@ import {
   SHORT_FORMS,
   suitesOfCi,
   totalSeconds,
+  WITHOUT_KAFKA,
 } from './runner/suite-plan.ts'
 import { runPool } from './runner/suite-pool.ts'
 import { durationLine, expectedSeconds, secondsIn, secondsOf } from './runner/suite-seconds.ts'
@@ -23,7 +24,7 @@ const groups = rotationGroups()
 test('the plan names only suites that exist, and every rotating suite has an expected time', () => {
   const existing = allSuites()
   deepStrictEqual(
-    [...QUICK_SET, ...ROTATING].filter(name => !existing.includes(name)),
+    [...QUICK_SET, ...ROTATING, ...WITHOUT_KAFKA].filter(name => !existing.includes(name)),
     [],
   )
   deepStrictEqual(
@@ -79,11 +80,12 @@ test('times are read from the log of a run, except those of failed suites', () =
   })
 })
 
-test('the pool adds one suite from the end of the list, and only after it has found a core idle', async () => {
+test('the pool adds one of the permitted suites, and only after it has found a core idle', async () => {
   const running = new Map<string, () => void>()
   let sample = Promise.withResolvers<boolean>()
-  const pool = runPool([...'abcdef'], {
+  const pool = runPool([...'xAyBCz'], {
     concurrency: 2,
+    mayBeExtra: suite => 'xyz'.includes(suite),
     run: suite => new Promise(resolve => running.set(suite, resolve)),
     hasIdleCore: signal => {
       sample = Promise.withResolvers()
@@ -96,14 +98,14 @@ test('the pool adds one suite from the end of the list, and only after it has fo
     running.delete(suite)
   }
   const steps: readonly (readonly [() => void, string])[] = [
-    [() => sample.resolve(false), 'ab'],
-    [() => sample.resolve(true), 'abf'],
-    [end('a'), 'bfc'],
-    [end('f'), 'bc'],
-    [end('b'), 'cd'],
-    [end('c'), 'de'],
-    [end('d'), 'e'],
-    [end('e'), ''],
+    [() => sample.resolve(false), 'AB'],
+    [() => sample.resolve(true), 'ABx'],
+    [end('A'), 'BxC'],
+    [end('x'), 'BC'],
+    [end('B'), 'Cy'],
+    [end('C'), 'yz'],
+    [end('y'), 'z'],
+    [end('z'), ''],
   ]
   for (const [step, expected] of steps) {
     step()

@@ -64,6 +64,50 @@ export const ROTATING: readonly string[] = [
   'sync/share-group-sync-joined',
 ]
 
+/** These start no Kafka cluster, so one of them may run beside two suites that do. */
+export const WITHOUT_KAFKA: readonly string[] = [
+  'broker/broker-crashes',
+  'broker/idempotence',
+  'broker/many-partitions',
+  'broker/protocol-java',
+  'broker/share-groups',
+  'broker/streams-word-count',
+  'broker/transactions',
+  'distribution/documents',
+  'distribution/install',
+  'distribution/package',
+  'failback/remote-groups',
+  'failback/restore-deleted',
+  'failback/restore',
+  'failback/reverse-many',
+  'failback/reverse',
+  'failover/sets',
+  'interfaces/alerts',
+  'interfaces/apply',
+  'interfaces/command-results',
+  'interfaces/completion',
+  'interfaces/config-files',
+  'interfaces/rest-contract-plain',
+  'security/authorizer-java',
+  'security/hostile-clients',
+  'security/parser-fuzz',
+  'simulation/peers-simulation',
+  'simulation/simulation',
+  'sources/tunnel',
+  'storage/batches-java',
+  'storage/cleaner-node',
+  'storage/cleaner',
+  'storage/directory-lock',
+  'storage/faults',
+  'storage/log-java',
+  'storage/log-kafka',
+  'storage/metadata-java',
+  'web-ui/page-login',
+  'web-ui/page-mirrors',
+  'web-ui/page-pair',
+  'web-ui/page',
+]
+
 /** The expected time of one group of the rotation. A suite that is longer forms a group by itself. */
 export const ROTATION_SECONDS_MAX = 330
 

@@ -4,31 +4,31 @@ import { setTimeout as delay } from 'node:timers/promises'
 
 /** Longer than the pause between two busy steps of a suite, and than the start of a broker. */
 const SAMPLE_MS = 5_000
-/** Most short suites use less than this on average. */
+/** Most suites without Kafka use less than this on average. */
 const IDLE_CORES_MIN = 0.8
 
 export interface PoolOptions<Suite> {
   readonly concurrency: number
   readonly run: (suite: Suite) => Promise<void>
-  /** Watches the machine for a while, or until `signal`. Without it, no extra suite runs. */
-  readonly hasIdleCore?: ((signal: AbortSignal) => Promise<boolean>) | undefined
+  readonly mayBeExtra: (suite: Suite) => boolean
+  /** Watches the machine for a while, or until `signal`. */
+  readonly hasIdleCore: (signal: AbortSignal) => Promise<boolean>
 }
 
-/**
- * Takes the suites from the front of the list. The extra suite comes from its end, where the short ones are, so that
- * it does not compete for long with suites that have become busy again.
- */
+/** Keeps the order of the list, except that possible extra suites wait for an idle core or for the end of the others. */
 export async function runPool<Suite>(suites: readonly Suite[], options: PoolOptions<Suite>): Promise<void> {
-  const { concurrency, run, hasIdleCore } = options
-  const waiting = [...suites]
+  const { concurrency, run, mayBeExtra, hasIdleCore } = options
+  const regular = suites.filter(suite => !mayBeExtra(suite))
+  const extra = suites.filter(mayBeExtra)
+  const next = (): Suite | undefined => regular.shift() ?? extra.shift()
   const finished = new AbortController()
   const runRegular = async (): Promise<void> => {
-    for (let suite = waiting.shift(); suite !== undefined; suite = waiting.shift()) await run(suite)
+    for (let suite = next(); suite !== undefined; suite = next()) await run(suite)
     finished.abort()
   }
   const runExtra = async (): Promise<void> => {
-    while (hasIdleCore && waiting.length > 0) {
-      const suite = (await hasIdleCore(finished.signal)) ? waiting.pop() : undefined
+    while (extra.length > 0) {
+      const suite = (await hasIdleCore(finished.signal)) ? extra.shift() : undefined
       if (suite !== undefined) await run(suite)
     }
   }

@@ -1,0 +1,18 @@
+/** At most two suites with Kafka clusters run at once, so a suite that may run as the third must not start one. */
+import { deepStrictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { fileOf, WITHOUT_KAFKA } from '../runner/suite-plan.ts'
+import { readSourceTree } from './source-tree.ts'
+
+const CLUSTERS = ['test/kafka/cluster.ts', 'test/kafka/old-cluster.ts']
+
+test('no suite in WITHOUT_KAFKA imports a Kafka cluster, directly or not', () => {
+  const imports = new Map(readSourceTree(['test/**/*.ts']).map(file => [file.path, file.localImports]))
+  const importsCluster = (name: string): boolean => {
+    const reached = new Set([fileOf(name)])
+    for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target)
+    return CLUSTERS.some(path => reached.has(path))
+  }
+  deepStrictEqual(WITHOUT_KAFKA.filter(importsCluster), [])
+  deepStrictEqual(importsCluster('failback/failback-joined'), true)
+})
