@@ -23,7 +23,8 @@ export interface Condition {
   readonly blocker: RegExp
 }
 
-const UNREACHABLE = /cannot (be )?reach|unreachable|not reachable|unavailable|not respond|no response|timed out/.source
+const UNREACHABLE =
+  /cannot (be )?reach|unreachable|not reachable|unavailable|not respond|no response|timed out|Connect Timeout/.source
 const unreachable = (party: string): RegExp =>
   new RegExp(`(${party})[^"\\n]{0,160}(${UNREACHABLE})|(${UNREACHABLE})[^"\\n]{0,160}(${party})`, 'i')
 
@@ -103,7 +104,7 @@ export const CONDITIONS: readonly Condition[] = [
       cut(coordinator, other)
       cut(other, coordinator)
     },
-    mayBlock: ['promote', 'cutover', 'restore', 'reverse', 'restart', 'drain'],
+    mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart', 'drain'],
     blocker: unreachable('node'),
   },
 ]

@@ -51,6 +51,7 @@ export class CommittedReader {
   #highWatermark: number | undefined
   #trouble: string | undefined
   #knowsEnd = false
+  #currentAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: CommittedReaderOptions) {
     this.#o = options
@@ -60,6 +61,11 @@ export class CommittedReader {
   /** Why nothing comes now; undefined = the leader answers. */
   get trouble(): string | undefined {
     return this.#trouble
+  }
+
+  /** When everything committed had last been delivered, on the monotonic clock. */
+  get currentAtMs(): number {
+    return this.#currentAtMs
   }
 
   start(): void {
@@ -155,6 +161,7 @@ export class CommittedReader {
 
   #release(): void {
     if (this.#highWatermark === undefined || this.#o.position() < this.#highWatermark) return
+    this.#currentAtMs = this.#o.clock.monotonicMs()
     for (const resolve of this.#waiting.splice(0)) resolve()
   }
 }

@@ -119,6 +119,10 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
     await this.#enclosure.lead(topicId)
   }
 
+  deposeOtherNodes(topicId: Uuid): Promise<void> {
+    return this.#enclosure.deposeOtherNodes(topicId)
+  }
+
   async forget(topic: string): Promise<void> {
     if (!this.#o.controller.image.topicIds.has(topic)) await this.#deleteAcls(topic)
   }

@@ -53,6 +53,9 @@ export interface JoinedStateTopicOptions {
 /** How long another node may be ahead in what it has read of the state. */
 const BEHIND_MS = 8000
 
+/** A reader gets a response twice a second. After this long without one, it may have missed decisions. */
+const CURRENT_MS = 5000
+
 /** So long a request of a coordinator that has just been deposed may take to arrive. */
 const LATE_REQUESTS_MS = 10_000
 
@@ -147,6 +150,16 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
 
   onProposal(listener: (proposal: StateProposal) => Promise<void>): void {
     this.#onProposal = listener
+  }
+
+  /** Why this node may not know all mirrors, or undefined if its link state is current. */
+  outdatedReason(): string | undefined {
+    const { state, clock } = this.#o
+    const sinceMs = this.#led ? 0 : clock.monotonicMs() - (this.#reader?.currentAtMs ?? Number.NEGATIVE_INFINITY)
+    if (!state.topic || (this.#isOpen && sinceMs < CURRENT_MS)) return undefined
+    if (this.#term() !== undefined) return 'this node is still loading the link state'
+    const cause = this.#vacancy() ?? `node ${state.leader}: ${this.#reader?.trouble ?? 'it does not respond'}`
+    return `this node cannot read the link state (${cause})`
   }
 
   /** The image is another one: who leads may have changed. Does not wait for what follows from it. */

@@ -171,3 +171,23 @@ test('the pending addition of a stopped broker does not hold up the copy or the 
   await patiently(fence.enclose(orders))
   deepEqual(placed().leader, 1001)
 })
+
+test('another node is deposed by this one where it is in sync, and otherwise by a Kafka broker', async () => {
+  const { cluster, fence, placed } = scene([
+    [1002, 1001, 1, 2],
+    [1002, 1001, 1, 2],
+    [1001, 1002, 1, 2],
+  ])
+  Object.assign(placed(1), { isr: [1002, 2] })
+  await fence.deposeOtherNodes(orders)
+  deepEqual(cluster.commands, [
+    'orders-0 to 1001,1002,1,2',
+    'orders-1 to 2,1002,1001,1',
+    'elect orders-0',
+    'elect orders-1',
+  ])
+  deepEqual(
+    [0, 1, 2].map(partition => placed(partition).leader),
+    [1001, 2, 1001],
+  )
+})

@@ -14,7 +14,14 @@ import type { ClusterCommands, NamedPartition, Reassignment } from '../../metada
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/metadata-image.ts'
-import { isMoving, isPending, isStalled, reassignmentGoal } from '../../metadata/placement/reassignment.ts'
+import {
+  isMoving,
+  isPending,
+  isRunning,
+  isStalled,
+  reassignmentGoal,
+  withPreferredLeader,
+} from '../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { type PartitionCommand, preferredElections, reassignments } from '../controller-batches.ts'
 import { fenceConfigs } from './fence-values.ts'
@@ -95,6 +102,22 @@ export class TopicEnclosure {
         throw new Error(`broker ${late.join(', ')} has not applied the write fence yet`)
       await this.#poll()
     }
+  }
+
+  /** Elects this node where it is in sync, and otherwise a Kafka broker. A change of order never waits for a replica. */
+  async deposeOtherNodes(topicId: Uuid): Promise<void> {
+    const { brokerId, controller } = this.#o
+    const { image } = controller
+    const { name: topic } = this.#topic(topicId)
+    const moves = this.#partitions(topicId).flatMap(({ partition, placed }) => {
+      if (placed.leader === brokerId || !isLockstepNode(image, placed.leader)) return []
+      const candidates = [brokerId, ...placed.replicas.filter(id => !isLockstepNode(image, id))]
+      const next = candidates.find(id => placed.isr.includes(id) && isRunning(image, id))
+      return next === undefined ? [] : [{ topic, partition, replicas: withPreferredLeader(image, placed, next) }]
+    })
+    await this.#reassign(moves)
+    const refused = refusalOf(await mapAll(moves, ({ partition }) => this.#elect({ topic, partition })))
+    if (refused !== undefined) throw new Error(refused)
   }
 
   /** Does what can be done now; resolves to what is to be waited for, if anything. */

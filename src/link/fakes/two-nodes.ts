@@ -47,6 +47,8 @@ export class TwoNodes {
   readonly behind = new Set<NodeId>()
   /** Nodes that answer no calls. */
   readonly silent = new Set<NodeId>()
+  /** False while no other replica is in sync. */
+  canElect = true
   /** Calls to other nodes, in order. */
   readonly calls: string[] = []
   readonly #batches: (readonly StateRecord[])[] = []
@@ -115,10 +117,8 @@ export class TwoNodes {
   #destination(node: NodeId): Destination {
     const destination = this.cluster.destination(new CrashingProcess())
     const leads = (_topicId: string, partition: number) => this.#leader(partition) === node
-    const { fence } = destination
-    const { enclose } = fence
-    fence.enclose = async topicId => {
-      await enclose(topicId)
+    destination.fence.deposeOtherNodes = async topicId => {
+      if (!this.canElect) return
       for (const partition of this.cluster.topics.get(topicId)?.logs.keys() ?? []) this.leaders[partition] = node
     }
     const open = destination.openLog

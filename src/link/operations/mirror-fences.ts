@@ -52,7 +52,10 @@ export class MirrorFences extends FenceKeeper {
   /** Is it a mirror for the time being, neither becoming nor ceasing to be one? */
   isMirroring(topicId: Uuid): boolean {
     const records = [...this.#context.desired.mirrorsOfTopic(topicId)]
-    return this.#isReplayed() && records.some(({ state }) => state === 'ACTIVE' || state === 'PAUSED')
+    // A mirror keeps its state while it fails over. A new standby would hold up its handover.
+    return (
+      this.#isReplayed() && records.some(({ state, stopping }) => !stopping && ['ACTIVE', 'PAUSED'].includes(state))
+    )
   }
 
   /**

@@ -34,6 +34,8 @@ interface Fence {
    * epochs, so that consumers detect a later truncation. Any process may repeat the call, which rejects with its blocker.
    */
   enclose(topicId: Uuid): Promise<void>
+  /** Elects another in-sync replica wherever another node leads. It needs no response from that node. */
+  deposeOtherNodes?(topicId: Uuid): Promise<void>
   /**
    * Makes the topic ordinary and writable in new leader epochs, without loss below `endOffsets`. Any process may repeat
    * the call. Resolves to warnings for the operator, and rejects with its blocker.

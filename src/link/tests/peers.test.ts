@@ -133,7 +133,7 @@ test('the dry run of a failover warns of a leading node that does not respond, a
 test('a failover that can neither reach nor replace the other node says so and goes on when it can', async () => {
   const nodes = await mirroring()
   nodes.silent.add(2)
-  nodes.cluster.fence.copying = 'the controller does not respond'
+  nodes.canElect = false
   const [row] = await alter(nodes, 'failover')
   match(row?.errorMessage ?? '', /stop fetching.*node 2 does not answer/)
   nodes.silent.clear()

@@ -47,6 +47,7 @@ export async function joinedLinks(
   readonly tunnels: ReadonlyMap<string, TunnelEndpoint>
   readonly destination: JoinedDestination
   readonly nodeCalls: NodeCallService
+  readonly outdatedState: () => string | undefined
 }> {
   const { controller, forwarding, settings } = of
   const stateLog = stateTopic(of)
@@ -61,7 +62,8 @@ export async function joinedLinks(
     ...ownTopic(of, { name: statusTopicName, configs: keptTopicConfigs }),
   })
   const { engine, tunnels } = await linkEngine({ ...of, stateLog, statusLog, destination, nodes })
-  return { engine, tunnels, destination, nodeCalls: nodeCallService(controller, { engine, destination }) }
+  const nodeCalls = nodeCallService(controller, { engine, destination })
+  return { engine, tunnels, destination, nodeCalls, outdatedState: () => stateLog.outdatedReason() }
 }
 
 function nodeCallService(

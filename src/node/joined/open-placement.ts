@@ -24,6 +24,7 @@ export interface PlacementParts {
   readonly file: ReadonlyMap<string, string>
   readonly controller: Controller
   readonly statusOf: TopicOwnersOptions['statusOf']
+  readonly outdatedState: TopicOwnersOptions['outdatedState']
   /** Why this node may not lead a partition of a mirror again, if it may not. */
   readonly leadingProblem: (topicId: Uuid, partition: number) => string | undefined
   /** Is it a mirror that is neither on its way to become one nor to stop? */
@@ -42,9 +43,19 @@ export interface Placement {
 
 /** They act from now on, whether or not this node is registered: what an earlier life left here goes too. */
 export async function openPlacement(parts: PlacementParts, startup: Startup): Promise<Placement> {
-  const { nodeId: brokerId, file, controller, statusOf, leadingProblem, isMirroring, clock, random } = parts
+  const {
+    nodeId: brokerId,
+    file,
+    controller,
+    statusOf,
+    outdatedState,
+    leadingProblem,
+    isMirroring,
+    clock,
+    random,
+  } = parts
   const logger = parts.logger.child({ component: 'placement' })
-  const ownerOf = topicOwners({ image: () => controller.image, statusOf, clock })
+  const ownerOf = topicOwners({ image: () => controller.image, statusOf, outdatedState, clock })
   const shared = { brokerId, controller, ownerOf, clock, logger }
   const evictor = new Evictor({ ...shared, random })
   const watch = new MirrorWatch({ ...shared, leadingProblem })
@@ -57,7 +68,7 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
   const standIns = new StandInKeeper({ ...shared, isMirroring: ({ id }) => isMirroring(id) })
   startup.onStop('standby placement', () => standIns.close())
   standIns.start()
-  const mover = new MirrorMover({ controller, ownerOf })
+  const mover = new MirrorMover({ controller, ownerOf, outdatedState })
   const minInsync = (topic: string) => minInsyncReplicas(configLayers(controller.image, { brokerId, file, topic }))
   const metrics = placementMetrics({
     evictor,

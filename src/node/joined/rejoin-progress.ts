@@ -17,11 +17,16 @@ export function rejoinProgress(
   let hasRejoined = false
   return image => {
     if (hasRejoined) return undefined
-    const followed = Array.from(replicas.followed, ({ assignment }) => assignment).filter(
+    const followed = Array.from(replicas.followed, ({ assignment, problem }) => ({ ...assignment, problem })).filter(
       ({ leader, addingReplicas }) => leader >= 0 && !addingReplicas.includes(nodeId),
     )
-    const behind = followed.filter(({ isr }) => !isr.includes(nodeId)).length
-    if (behind > 0) return `this node is catching up (replicas not in sync: ${behind})`
+    const behind = followed.filter(({ isr }) => !isr.includes(nodeId))
+    if (behind.length > 0) {
+      const { leader = -1, problem } = behind.find(({ problem }) => problem !== undefined) ?? {}
+      const kind = isLockstepNode(image, leader) ? 'node' : 'broker'
+      const cause = problem === undefined ? '' : `, and cannot fetch from ${kind} ${leader}: ${problem}`
+      return `this node is catching up (replicas not in sync: ${behind.length})${cause}`
+    }
     inSyncSinceMs ??= clock.monotonicMs()
     const awaitsElection = followed.some(
       ({ leader, replicas }) => replicas[0] === nodeId && !isLockstepNode(image, leader),

@@ -221,6 +221,7 @@ async function watchPlacement({ settings, environment, startup }: Start, of: Clu
     file: settings.kafka,
     controller,
     statusOf,
+    outdatedState: of.outdatedState,
     leadingProblem,
     isMirroring: (topicId: Uuid) => engine.fences.isMirroring(topicId),
     clock,

@@ -145,7 +145,8 @@ test('a topic with the fence of mirrors is spared for ten seconds, until its lin
     topicConfigs: { fenced: { 'max.message.bytes': '78' } },
   })
   let kind: 'writable' | 'mirror' | 'unknown' = 'writable'
-  const ownerOf = topicOwners({ image: () => image, statusOf: () => ({ kind }), clock })
+  let outdated: string | undefined
+  const ownerOf = topicOwners({ image: () => image, statusOf: () => ({ kind }), outdatedState: () => outdated, clock })
   const of = (name: string) => {
     const topic = topicByName(image, name)
     ok(topic)
@@ -156,6 +157,10 @@ test('a topic with the fence of mirrors is spared for ten seconds, until its lin
   strictEqual(of('fenced'), 'mirror')
   kind = 'writable'
   strictEqual(of('fenced'), 'unknown')
+  outdated = 'the coordinator does not respond'
+  await clock.advance(10_000)
+  deepStrictEqual([of('fenced'), of('plain')], ['unknown', 'foreign'], 'the record cannot have arrived')
+  outdated = undefined
   await clock.advance(10_000)
   strictEqual(of('fenced'), 'foreign')
   kind = 'unknown'

@@ -101,3 +101,11 @@ test('a node that came gets replicas of the own topics, asked for by one node, a
   await clock.advance(4000)
   strictEqual(asked.length, 2)
 })
+
+test('a node whose link state is outdated refuses a drain, which would leave mirrors behind', async () => {
+  const { asked, controller } = recorded(joinedImage({ brokers: [javaBroker(1), javaBroker(2), ...nodes], topics }))
+  const mover = new MirrorMover({ controller, ownerOf, outdatedState: () => 'node 1002 does not respond' })
+  for (const dryRun of [true, false])
+    await rejects(mover.drain(1001, { dryRun }), /node 1002 does not respond, so it does not know all mirrors/)
+  deepStrictEqual(asked, [])
+})

@@ -16,6 +16,8 @@ export interface MirrorMoverOptions {
     readonly cluster: Pick<ClusterCommands, 'alterPartitionReassignments' | 'electLeaders'>
   }
   readonly ownerOf: (topic: TopicImage) => TopicOwner
+  /** Why `ownerOf` may not know all mirrors, if it may not. */
+  readonly outdatedState?: () => string | undefined
 }
 
 /** A move and what became of it: asked for, and done as soon as whoever is to lead is in sync. */
@@ -54,6 +56,11 @@ export class MirrorMover {
    * MOVE_REFUSED, having changed nothing, where no other node could take over.
    */
   async drain(node: number, { dryRun }: MoveOptions): Promise<MoveOutcome[]> {
+    const outdated = this.#o.outdatedState?.()
+    if (outdated !== undefined)
+      throw joinedError('MOVE_REFUSED', {
+        why: `${outdated}, so it does not know all mirrors. Run the command against the link coordinator, or stop that node and try again`,
+      })
     const { image } = this.#o.controller
     const topics = [...image.topics.values()].filter(topic => ['mirror', 'own'].includes(this.#o.ownerOf(topic)))
     const plan = planDrain(image, { node, topics })

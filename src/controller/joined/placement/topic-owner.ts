@@ -22,6 +22,8 @@ export interface TopicOwnersOptions {
     topicId: Uuid,
     topic: string,
   ) => { readonly kind: 'writable' | 'unknown' | 'mirror'; readonly isStaged?: true }
+  /** Why `statusOf` may not know the latest mirrors, if it may not. */
+  readonly outdatedState: () => string | undefined
   readonly clock: Clock
 }
 
@@ -30,7 +32,8 @@ const GRACE_MS = 10_000
 /** The write fence of mirrors: room for a transaction marker, and for nothing else. No application sets this. */
 const FENCE = ['max.message.bytes', '78'] as const
 
-export function topicOwners({ image, statusOf, clock }: TopicOwnersOptions): (topic: TopicImage) => TopicOwner {
+export function topicOwners(options: TopicOwnersOptions): (topic: TopicImage) => TopicOwner {
+  const { image, statusOf, outdatedState, clock } = options
   const sparedUntilMs = new Map<Uuid, number>()
   return topic => {
     if (OWN_TOPICS.some(own => own === topic.name)) return 'own'
@@ -44,6 +47,8 @@ export function topicOwners({ image, statusOf, clock }: TopicOwnersOptions): (to
       sparedUntilMs.delete(topic.id)
       return 'foreign'
     }
+    // A node that is cut off from the coordinator would otherwise evict every mirror created since.
+    if (outdatedState() !== undefined) sparedUntilMs.delete(topic.id)
     const untilMs = sparedUntilMs.get(topic.id) ?? clock.monotonicMs() + GRACE_MS
     sparedUntilMs.set(topic.id, untilMs)
     return clock.monotonicMs() < untilMs ? 'unknown' : 'foreign'

@@ -8,7 +8,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { beginLog } from '../../mirror/partition/partition-pipeline.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
-import { brokerFence, type Destination, NotLinkCoordinator } from '../../ports/index.ts'
+import { brokerFence, NotLinkCoordinator } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { Phase } from '../../state/phases.ts'
@@ -189,17 +189,18 @@ async function makeDurable(
   })
 }
 
-const remainingPartitions = (destination: Destination, { topicId, startOffsets }: MirrorRecord): number[] =>
-  [...startOffsets.keys()].filter(partition => !brokerFence(destination)?.isTakenAway(topicId, partition))
-
 /** The logs of the partitions that still belong to the mirror, wherever they are led. */
 export function openEndingLogs(
   { destination, desired }: Pick<OperationContext, 'desired' | 'destination'>,
   record: MirrorRecord,
 ): Promise<OpenedLog[]> {
+  const { topicId, startOffsets } = record
+  const partitions = [...startOffsets.keys()].filter(
+    partition => !brokerFence(destination)?.isTakenAway(topicId, partition),
+  )
   const disturbed = new Set(disturbedPartitions(record))
-  return mapAll(remainingPartitions(destination, record), async partition => {
-    const opened = { partition, log: await destination.openLog(record.topicId, partition) }
+  return mapAll(partitions, async partition => {
+    const opened = { partition, log: await destination.openLog(topicId, partition) }
     if (!disturbed.has(partition)) return opened
     // A failed read must not block a failover. The stop offset is then too high, which a restore detects by CRC.
     return { ...opened, foreignOffset: await firstForeignOffset(desired, record, opened).catch(() => undefined) }
@@ -211,34 +212,31 @@ export function openEndingLogs(
  * is bounded: a failover does not wait for a large partition to be copied.
  */
 async function takeOverLogs(context: StopContext, record: MirrorRecord): Promise<OpenedLog[]> {
+  const { destination, logger } = context
   const logs = await openEndingLogs(context, record)
-  if (unprotectedProducers(context.destination, logs) === undefined) return logs
-  return (await tryToLead(context, record)) ? await openEndingLogs(context, record) : logs
-}
-
-/** A node that does not confirm the stop loses its leaderships. It can commit nothing in its old leader epochs. */
-async function stopOtherNodes(context: StopContext, id: TopicMirrorId): Promise<void> {
-  try {
-    await context.nodes.stopFetching(id)
-  } catch (error) {
-    if (error instanceof NotLinkCoordinator || !(await tryToLead(context, context.changes.current(id)))) throw error
-    await context.nodes.stopFetching(id)
-  }
-}
-
-/** Resolves to false if no attempt was made. After a failed attempt, a Kafka broker may lead. */
-async function tryToLead({ destination, logger }: StopContext, record: MirrorRecord): Promise<boolean> {
   // Clients may be writing to a partition that an operator has reassigned. It must not be fenced again.
-  if (remainingPartitions(destination, record).length < record.startOffsets.length) return false
+  if (logs.length < record.startOffsets.length || unprotectedProducers(destination, logs) === undefined) return logs
   try {
     await destination.fence.enclose(record.topicId)
   } catch (error) {
-    logger.warn('could not take the leadership of a stopping mirror', {
+    logger.warn('could not take the leadership to reset producers', {
       topic: record.mirrorTopic,
       error: messageOf(error),
     })
   }
-  return true
+  return await openEndingLogs(context, record)
+}
+
+/** A node that does not confirm the stop loses its leaderships. It can commit nothing in its old leader epochs. */
+async function stopOtherNodes({ nodes, destination, logger }: StopContext, id: TopicMirrorId): Promise<void> {
+  try {
+    await nodes.stopFetching(id)
+  } catch (error) {
+    if (error instanceof NotLinkCoordinator) throw error
+    logger.warn('replacing a leader that did not confirm a stop', { topic: id.mirrorTopic, error: messageOf(error) })
+    await destination.fence.deposeOtherNodes?.(id.topicId)
+    await nodes.stopFetching(id)
+  }
 }
 
 /** Whoever leads the partition next has all of it: where it ends is about to be recorded. Rejects where that takes long. */
