@@ -6,7 +6,7 @@ import { apiOf } from '../protocol/api-registry.ts'
 import { RequestHeader } from '../protocol/messages/header.ts'
 import { Reader } from '../protocol/schema/reader.ts'
 import { ConnectionError, type ConnectionErrorKind } from './connection-error.ts'
-import { type Dial, type DnsLookup, dial } from './dial.ts'
+import { type Dial, type DnsLookup, dial, peerText } from './dial.ts'
 import { FrameAssembler } from './frame-assembler.ts'
 import type { FrameBuffers } from './frame-buffers.ts'
 import { PendingRequests } from './pending-requests.ts'
@@ -14,6 +14,8 @@ import { writeChunks } from './socket-writer.ts'
 import { type ClientTls, describeTlsError, isTlsError } from './tls/client-tls.ts'
 
 export interface ChannelOptions {
+  /** What errors call the peer, besides its address. */
+  readonly peerName?: string
   readonly host: string
   readonly port: number
   readonly clientId: string
@@ -63,7 +65,7 @@ export class BrokerChannel {
   #readingInPlace = false
 
   private constructor(options: ChannelOptions) {
-    this.peer = `${options.host}:${options.port}`
+    this.peer = peerText(options)
     this.#clientId = options.clientId
     const frameBytesMax = options.maxResponseBytes ?? RESPONSE_BYTES_MAX_DEFAULT
     this.#frames = options.frames

@@ -14,6 +14,8 @@ export type DnsLookup = (host: string) => Promise<readonly string[]>
 const systemLookup: DnsLookup = async host => (await lookup(host, { all: true })).map(entry => entry.address)
 
 export interface DialOptions {
+  /** What errors call the peer, besides its address. */
+  readonly peerName?: string
   readonly host: string
   readonly port: number
   /** For name resolution, TLS and all addresses together; each address gets an equal share of what is left. */
@@ -36,7 +38,7 @@ const READ_BUFFER_BYTES = 64 * 1024
 
 /** Rejects with ConnectionError (dns, tcp, tls, timeout) or the signal's reason. */
 export async function dial(options: DialOptions): Promise<Socket> {
-  const { clock, host, port } = options
+  const { clock } = options
   const deadlineMs = clock.monotonicMs() + options.connectTimeoutMs
   const addresses = await resolveHost(options)
   const failures: ConnectionError[] = []
@@ -53,8 +55,11 @@ export async function dial(options: DialOptions): Promise<Socket> {
   const kinds = failures.map(failure => failure.kind)
   const kind = kinds.includes('tls') ? 'tls' : kinds.every(found => found === 'timeout') ? 'timeout' : 'tcp'
   const reasons = failures.map(failure => failure.message).join('; ')
-  throw new ConnectionError(kind, `cannot connect to ${host}:${port}: ${reasons}`, { cause: failures[0] })
+  throw new ConnectionError(kind, `cannot connect to ${peerText(options)}: ${reasons}`, { cause: failures[0] })
 }
+
+export const peerText = ({ peerName, host, port }: Pick<DialOptions, 'peerName' | 'host' | 'port'>): string =>
+  peerName === undefined ? `${host}:${port}` : `${peerName} at ${host}:${port}`
 
 async function resolveHost(options: DialOptions): Promise<readonly string[]> {
   const { host } = options

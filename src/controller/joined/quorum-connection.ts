@@ -24,7 +24,7 @@ export const openToAll: QuorumSecurity = { tls: undefined, login: undefined }
 
 /** Opens a connection; rejects with ConnectionError or the signal's reason. */
 export type OpenConnection = (
-  place: ServerPlace,
+  place: ServerPlace & { readonly peerName?: string },
   signal?: AbortSignal,
   frames?: FrameBuffers,
 ) => Promise<BrokerConnection>

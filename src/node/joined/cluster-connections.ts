@@ -1,6 +1,7 @@
 /** Connections of a joined node to the other brokers of its cluster, by the addresses in the metadata; everything that asks brokers shares one. */
 import { type OpenConnection, quorumConnections } from '../../controller/joined/quorum-connection.ts'
 import type { Clock } from '../../core/clock.ts'
+import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
@@ -13,6 +14,8 @@ export interface ClusterConnectionsOptions {
   readonly open: OpenConnection
   readonly image: () => MetadataImage
 }
+
+type Place = Parameters<OpenConnection>[0]
 
 interface Shared {
   readonly address: string
@@ -57,10 +60,7 @@ export class ClusterConnections implements BrokerConnections {
     await Promise.all(open.map(connection => connection.closed))
   }
 
-  async #connect(
-    place: { readonly host: string; readonly port: number },
-    { signal, frames }: OwnConnectionOptions = {},
-  ): Promise<BrokerConnection> {
+  async #connect(place: Place, { signal, frames }: OwnConnectionOptions = {}): Promise<BrokerConnection> {
     const closing = this.#closing.signal
     if (closing.aborted) throw new ConnectionError('closed', 'this node is shutting down')
     const connection = await this.#options.open(place, signal ? AbortSignal.any([signal, closing]) : closing, frames)
@@ -74,14 +74,15 @@ export class ClusterConnections implements BrokerConnections {
   }
 
   /** Throws ConnectionError where the metadata has no address. */
-  #addressOf(brokerId: number): { readonly text: string; readonly place: { host: string; port: number } } {
+  #addressOf(brokerId: number): { readonly text: string; readonly place: Place } {
     const { listener, image } = this.#options
     const broker = image().brokers.get(brokerId)
     if (!broker) throw new ConnectionError('dns', `broker ${brokerId} is not registered with the cluster`)
     const endpoint = broker.listeners.get(listener)
     if (!endpoint) throw new ConnectionError('dns', `broker ${brokerId} has no listener ${listener}`)
     const { host, port } = endpoint
-    return { text: `${host}:${port}`, place: { host, port } }
+    const peerName = `${isLockstepNode(image(), brokerId) ? 'node' : 'broker'} ${brokerId} of this cluster`
+    return { text: `${host}:${port}`, place: { host, port, peerName } }
   }
 }
 /** As long as a Java broker waits for another (replica.socket.timeout.ms). */

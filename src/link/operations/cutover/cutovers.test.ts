@@ -267,11 +267,11 @@ test('the readiness report of a silent source ends after default.api.timeout.ms'
   world.source.silence = silence.promise
   const report = world.engine.cutovers.check('west', all)
   await world.settle()
-  await world.clock.advance(60_000)
+  await world.clock.advance(65_000)
   const { ready, checks } = await report
   silence.resolve()
   equal(ready, false)
   deepEqual(checks[0]?.findings, [
-    { status: 'FAILED', subject: 'source', message: 'The check could not run: no response within 60000 ms' },
+    { status: 'FAILED', subject: 'west', message: 'The check could not run: no response within 65000 ms' },
   ])
 })

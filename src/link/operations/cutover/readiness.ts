@@ -21,6 +21,7 @@ export interface CheckedLink extends CutoverLink {
 }
 
 const LAG_MS_MAX = 10_000
+const MARGIN_MS = 5000
 const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 /** A promote waits until these tasks succeed, except for configs that this cluster does not support. */
 const FINAL_SYNCS = new Set(['PartitionSync', 'TopicConfigsSync', 'ConsumerOffsetSync', 'ShareGroupOffsetSync'])
@@ -30,10 +31,15 @@ const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
 const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
-  // A check sends several requests. A source that is silent must not cost the timeout of each.
-  const timeoutMs = link.configs.must('default.api.timeout.ms')
-  const run = (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) =>
-    runCheck(name, onError, () => withDeadline(link.clock, timeoutMs, check))
+  // A check sends several requests. A silent broker must not cost the timeout of each, but the first error names it.
+  const timeoutMs = link.configs.must('default.api.timeout.ms') + MARGIN_MS
+  const run = async (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) => {
+    const findings = await withDeadline(link.clock, timeoutMs, check).catch(error => [
+      finding(onError, link.view.name, `The check could not run: ${messageOf(error)}`),
+    ])
+    findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
+    return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
+  }
   const preview = link.promote({ validateOnly: true })
   const acls = link.source.describeAcls(link.signal)
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
@@ -69,18 +75,6 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
 export const preventsCutover = (status: string, { strict = false }: CutoverRequest): boolean =>
   status === 'FAILED' || (strict && status === 'WARNING')
 
-async function runCheck(
-  name: string,
-  onError: Finding['status'],
-  check: () => Promise<Finding[]>,
-): Promise<Readiness['checks'][number]> {
-  const findings = await check().catch(error => [
-    finding(onError, 'source', `The check could not run: ${messageOf(error)}`),
-  ])
-  findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
-  return { name, status: findings[0]?.status ?? 'PASSED', findings }
-}
-
 function checkLink({ view, mirrorViews }: CheckedLink): Finding[] {
   if (mirrorViews.size === 0) return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
   const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
@@ -97,6 +91,7 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
   const problems = new Map(preview.map(row => [row.mirrorTopicName, row.errorMessage]))
   await Promise.all(
     link.mirrors.map(async ({ mirrorTopic, topicId }) => {
+      if (problems.get(mirrorTopic)) return
       const [blocker] = (await brokerFence(link.destination)?.outlook(topicId, 'promote'))?.obstacles.values() ?? []
       if (blocker) problems.set(mirrorTopic, `A promote would wait: ${blocker}.`)
     }),
