@@ -43,7 +43,7 @@ async function fixture(t: TestContext, isr: readonly number[] = replicas) {
 // The leader used to shrink the ISR to the two nodes, which satisfied min.insync.replicas=2, and acknowledged the write.
 test('brokers that cannot reach the leader stay in the ISR, and a write fails with their ids', async t => {
   const { clock, partition, committed, fetch, append } = await fixture(t)
-  const failed = rejects(append('pause'), /no Kafka broker is replicating state-0.*broker 11, 12.*node 1.*still take/)
+  const failed = rejects(append('pause'), /no Kafka broker is replicating state-0.*brokers 11, 12.*node 1.*still take/)
   await clock.advance(1000)
   fetch(2)
   strictEqual(partition.commitBlocker, undefined)
@@ -61,7 +61,7 @@ test('brokers that cannot reach the leader stay in the ISR, and a write fails wi
 
 test('a write is refused before the append while the ISR has only nodes', async t => {
   const { partition, append } = await fixture(t, [1, 2])
-  await rejects(append('pause'), /no Kafka broker is in the ISR of state-0. Check that broker 11, 12 is running/)
+  await rejects(append('pause'), /no Kafka broker is in the ISR of state-0. Check that brokers 11, 12 are running/)
   strictEqual(partition.log.logEndOffset, 0)
 })
 
@@ -99,4 +99,15 @@ test('a write that times out names the follower that it waited for', async t => 
   fetch(2, 12)
   await clock.advance(40_000)
   match(await result, /broker 11 has not replicated state-0 to offset 1/)
+})
+
+test('an idle partition reports brokers that have not fetched for the lag time, before a write stalls on them', async t => {
+  const { clock, partition, fetch } = await fixture(t)
+  await clock.advance(LAG_MS)
+  strictEqual(partition.expectedCommitBlocker, undefined)
+  await clock.advance(1)
+  fetch(2)
+  match(partition.expectedCommitBlocker ?? '', /no Kafka broker is replicating state-0.*brokers 11, 12/)
+  fetch(12)
+  strictEqual(partition.expectedCommitBlocker, undefined)
 })

@@ -27,20 +27,19 @@ import { createDiscoveredMirror, createMirror } from './operations/mirrors/creat
 import { Reconciler } from './operations/reconciler.ts'
 import { checkGroupOffsets } from './operations/stop/check-group-offsets.ts'
 import { Verifications } from './operations/verification/verifications.ts'
-import {
-  type Destination,
-  NotLinkCoordinator,
-  type SecretBox,
-  type SourceClusterFactory,
-  type StateLog,
-  type StateRecord,
-  type TailExports,
-  type WriteStatus,
+import type {
+  Destination,
+  SecretBox,
+  SourceClusterFactory,
+  StateLog,
+  StateRecord,
+  TailExports,
+  WriteStatus,
 } from './ports/index.ts'
 import { KnownChains } from './remote/status/known-chains.ts'
 import { StatusPublisher } from './remote/status/status-publisher.ts'
 import { NodeService } from './runtime/node-service.ts'
-import { type OperationContext, requireLink } from './runtime/operation-context.ts'
+import { type OperationContext, recording, requireLink } from './runtime/operation-context.ts'
 import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './state/cluster-key.ts'
 import { coordinatorOnly } from './state/coordinator-only.ts'
 import { Coordinatorship } from './state/coordinatorship.ts'
@@ -310,12 +309,7 @@ export class Engine implements api.LinkEngine {
   /** What is decided while another coordinator takes over is not written: that is for the caller to try again. */
   async #operate<T>(operation: (context: OperationContext) => Promise<T>): Promise<T> {
     if (!this.ready) throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: this.whyNotReady })
-    try {
-      return await operation(this.#context)
-    } catch (error) {
-      if (!(error instanceof NotLinkCoordinator)) throw error
-      throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: error.message })
-    }
+    return await recording(() => operation(this.#context))
   }
 
   #onRecords(records: readonly StateRecord[]): void {

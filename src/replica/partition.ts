@@ -73,22 +73,35 @@ export class Partition extends Replica {
 
   /** Why the high watermark cannot advance until the operator acts, with the remedy. Undefined if it can. */
   get commitBlocker(): string | undefined {
-    const { name, isr, effectiveMinIsr, highWatermark, brokerId } = this
+    const { name, isr, effectiveMinIsr, highWatermark } = this
     const { logEndOffset } = this.log
-    const remedy = (brokers: readonly number[]): string =>
-      `Check that broker ${brokers.join(', ')} is running and can reach the inter-broker listener of node ${brokerId}`
     const missing = this.assignment.replicas.filter(id => !isr.includes(id))
     if (this.#lacksKafkaBroker) {
       const brokers = missing.filter(id => this.#context.isKafkaBroker(id))
-      const advice = brokers.length > 0 ? remedy(brokers) : 'Reassign the partition to a Kafka broker'
+      const advice = brokers.length > 0 ? this.#remedy(brokers) : 'Reassign the partition to a Kafka broker'
       return `no Kafka broker is in the ISR of ${name}. ${advice}`
     }
     if (isr.length < effectiveMinIsr)
-      return `${name} has ${isr.length} of the ${effectiveMinIsr} in-sync replicas that min.insync.replicas requires. ${remedy(missing)}`
+      return `${name} has ${isr.length} of the ${effectiveMinIsr} in-sync replicas that min.insync.replicas requires. ${this.#remedy(missing)}`
     const waitedMs = this.#context.nowMs() - (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)
     if (highWatermark === logEndOffset || waitedMs < STALLED_MS) return undefined
     if (this.#replicas.hasBrokerAhead({ logEndOffset, highWatermark })) return undefined
-    return `no Kafka broker is replicating ${name}. ${remedy(this.#replicas.kafkaBrokers)}`
+    return this.#notReplicated
+  }
+
+  /** The commit blocker, or the one that the next append would meet. For reports: an idle partition stalls on nothing. */
+  get expectedCommitBlocker(): string | undefined {
+    return this.commitBlocker ?? (this.#replicas.areBrokersSilent ? this.#notReplicated : undefined)
+  }
+
+  get #notReplicated(): string {
+    return `no Kafka broker is replicating ${this.name}. ${this.#remedy(this.#replicas.kafkaBrokers)}`
+  }
+
+  #remedy(brokers: readonly number[]): string {
+    const ids = brokers.toSorted((a, b) => a - b).join(', ')
+    const subject = brokers.length > 1 ? `brokers ${ids} are` : `broker ${ids} is`
+    return `Check that ${subject} running and can reach the inter-broker listener of node ${this.brokerId}`
   }
 
   /** Follows the image: a new leader epoch starts at the log end, after every write queued before it. */

@@ -2,6 +2,7 @@
 import { deepStrictEqual, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
+import { partitionsAt } from '../scenarios/broker-view.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
 import { LINK, type NodeId, type Site } from './site.ts'
@@ -194,8 +195,9 @@ export const OPERATIONS = {
     command: ({ drained }) => `node drain ${drained} --force`,
     hasDryRun: true,
     async assertEffect({ site, topic, drained }) {
+      const partitionsOf = (name: string) => partitionsAt(site.here.bootstrap, name, site.here.login)
       for (const name of [topic, '__lockstep_state'])
-        for (const { partition, leader, replicas } of (await site.here.describe(name)).partitions) {
+        for (const [partition, { leader, replicas }] of (await partitionsOf(name)).entries()) {
           notStrictEqual(leader, drained, `node ${drained} still leads ${name}-${partition}`)
           ok(leader > 1000, `no node leads ${name}-${partition}`)
           ok(name !== topic || !replicas.includes(drained), `node ${drained} still holds ${name}-${partition}`)

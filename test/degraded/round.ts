@@ -24,8 +24,8 @@ import {
 import { LINK, NODE_IDS, type Site, startSite } from './site.ts'
 import { assertTruthfulStatus } from './truthful-status.ts'
 
-/** Longer than a broker session and than `replica.lag.time.max.ms`, so that a dry run can know the condition. */
-const DETECTION_MS = 14_000
+/** Longer than a broker session, the lag time, and a peer check that times out, so that a dry run can know the condition. */
+const DETECTION_MS = 20_000
 /** A command that has not exited by then hangs. */
 const HANG_MS = (DEADLINE_SECONDS + 45) * 1000
 

@@ -13,7 +13,7 @@ function brokersEnd(isr: number[], ends: Record<number, number>, highWatermark: 
   ok(placed)
   const followerEnds = new Map(Object.entries(ends).map(([id, end]) => [Number(id), end]))
   const replicas = {
-    lookup: () => ({ assignment: { ...placed, isr }, followerEnds, highWatermark, commitBlocker: undefined }),
+    lookup: () => ({ assignment: { ...placed, isr }, followerEnds, highWatermark, expectedCommitBlocker: undefined }),
   }
   return joinedReplication({ image: () => image, replicas, staleReason: () => undefined }).brokersEnd(ZERO_UUID, 0)
 }

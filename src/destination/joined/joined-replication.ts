@@ -7,7 +7,7 @@ import type { Partition } from '../../replica/partition.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { stateTopicName } from '../state-topic.ts'
 
-type LedPartition = Pick<Partition, 'assignment' | 'followerEnds' | 'highWatermark' | 'commitBlocker'>
+type LedPartition = Pick<Partition, 'assignment' | 'followerEnds' | 'highWatermark' | 'expectedCommitBlocker'>
 
 export interface JoinedReplicationOptions {
   readonly image: () => MetadataImage
@@ -31,8 +31,8 @@ export function joinedReplication({ image, replicas, staleReason }: JoinedReplic
       const found = led(topicId, partition)
       return found && brokersEnd(image(), found)
     },
-    commitBlocker: (topicId, partition) => led(topicId, partition)?.commitBlocker,
-    stateBlocker: () => led(image().topicIds.get(stateTopicName), 0)?.commitBlocker,
+    commitBlocker: (topicId, partition) => led(topicId, partition)?.expectedCommitBlocker,
+    stateBlocker: () => led(image().topicIds.get(stateTopicName), 0)?.expectedCommitBlocker,
   }
 }
 

@@ -1,6 +1,6 @@
 /** What every operation needs, and the questions that most of them ask first. Implemented by the engine. */
 import { linkError } from '../api/errors.ts'
-import { SourceError } from '../ports/index.ts'
+import { NotLinkCoordinator, SourceError } from '../ports/index.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { MirrorId } from '../state/mirror-changes.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
@@ -65,5 +65,15 @@ export async function askSource<T>(link: string, questions: () => Promise<T>): P
     if (!(error instanceof SourceError)) throw error
     const detail = { link, error: linkErrorOf(error.failure), reason: error.message }
     throw linkError('SOURCE_NOT_AVAILABLE', detail, error)
+  }
+}
+
+/** Runs an operation that writes the link state. A refused write becomes COORDINATOR_NOT_AVAILABLE, with its cause. */
+export async function recording<T>(operation: () => Promise<T>): Promise<T> {
+  try {
+    return await operation()
+  } catch (error) {
+    if (!(error instanceof NotLinkCoordinator)) throw error
+    throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: error.message })
   }
 }

@@ -101,7 +101,11 @@ export function shownMirror(
 export function withHealth(context: ViewParts, linkName: string, row: AlterMirrorRow): AlterMirrorRow {
   const link = context.desired.linkByName(linkName)
   const record = link && context.desired.mirror(link.linkId, row.mirrorTopicName)
-  return record ? { ...row, health: healthOf(context, record, liveOf(context, record)) } : row
+  if (record) return { ...row, health: healthOf(context, record, liveOf(context, record)) }
+  // A topic that is to be restored has no health yet.
+  const blocker = context.destination.replication?.stateBlocker()
+  if (blocker === undefined) return row
+  return { ...row, warnings: [...(row.warnings ?? []), `The action cannot be recorded: ${blocker}.`] }
 }
 
 /** The newest first. */

@@ -18,6 +18,8 @@ export class FollowerState {
   /** Log end of the follower; -1 = it has not fetched yet. */
   endOffset = -1
   brokerEpoch = -1
+  /** Its last fetch, or else the start of the leader epoch. */
+  seenMs: number
   #caughtUpMs: number
   #lastFetchMs = Number.NEGATIVE_INFINITY
   #leaderEndAtLastFetch = Number.POSITIVE_INFINITY
@@ -25,6 +27,7 @@ export class FollowerState {
 
   /** A member of the ISR has the whole lag time to show up. */
   constructor(options: { readonly inSync: boolean; readonly nowMs: number }) {
+    this.seenMs = options.nowMs
     this.#caughtUpMs = options.inSync ? options.nowMs : Number.NEGATIVE_INFINITY
   }
 
@@ -34,6 +37,7 @@ export class FollowerState {
     else if (fetch.fetchOffset >= this.#leaderEndAtLastFetch)
       this.#caughtUpMs = Math.max(this.#caughtUpMs, this.#lastFetchMs)
     this.#lastFetchMs = leader.nowMs
+    this.seenMs = leader.nowMs
     this.#leaderEndAtLastFetch = leader.endOffset
     this.endOffset = fetch.fetchOffset
     this.brokerEpoch = fetch.brokerEpoch

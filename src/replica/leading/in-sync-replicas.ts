@@ -64,6 +64,13 @@ export class InSyncReplicas {
     return this.kafkaBrokers.some(id => endOf(id) > highWatermark && !this.#isLate(id, logEndOffset))
   }
 
+  /** True if the ISR has Kafka brokers, and none has fetched for the lag time. They stay in sync while nothing is appended. */
+  get areBrokersSilent(): boolean {
+    const oldestMs = this.#context.nowMs() - this.#context.lagTimeMaxMs
+    const { kafkaBrokers } = this
+    return kafkaBrokers.length > 0 && kafkaBrokers.every(id => (this.#followers.get(id)?.seenMs ?? oldestMs) < oldestMs)
+  }
+
   /** Follows the image. */
   follow(assignment: PartitionImage, logEndOffset: number): void {
     const before = this.#assignment

@@ -9,7 +9,13 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverRecord, CutoverRequest, CutoversApi, CutoverView, Readiness } from '../../api/cutover-api.ts'
 import type { LinkEngine, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { askSource, type OperationContext, requireLink, requireRunning } from '../../runtime/operation-context.ts'
+import {
+  askSource,
+  type OperationContext,
+  recording,
+  requireLink,
+  requireRunning,
+} from '../../runtime/operation-context.ts'
 import { isBeforePromote, isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
@@ -78,10 +84,12 @@ export class Cutovers implements CutoversApi {
     if (last && isInProgress(last)) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
     const cutover = await this.#plan(link, request)
     try {
-      await this.#context.linkChanges.update(link.linkId, current => {
-        if (current.cutover?.startTimeMs !== last?.startTimeMs) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
-        return { ...current, cutover }
-      })
+      await recording(() =>
+        this.#context.linkChanges.update(link.linkId, current => {
+          if (current.cutover?.startTimeMs !== last?.startTimeMs) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
+          return { ...current, cutover }
+        }),
+      )
     } finally {
       // A write that failed may still have become durable.
       this.#drive(link.linkId)
@@ -105,7 +113,8 @@ export class Cutovers implements CutoversApi {
   }
 
   async abort(name: string): Promise<CutoverView> {
-    await this.#change(requireLink(this.#context, name).linkId, rollback('The operator aborted it.'), isBeforePromote)
+    const { linkId } = requireLink(this.#context, name)
+    await recording(() => this.#change(linkId, rollback('The operator aborted it.'), isBeforePromote))
     return this.describe(name)
   }
 

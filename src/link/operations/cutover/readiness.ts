@@ -29,6 +29,8 @@ const FINAL_SYNCS = new Set(['PartitionSync', 'TopicConfigsSync', 'ConsumerOffse
 const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
 /** Health reasons that the checks of tasks and lag report. */
 const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
+/** With these health reasons, a promote cannot complete. */
+const BLOCKS_PROMOTE = new Set(['LINK_STATE_BLOCKED', 'NOT_REPLICATED', 'NO_BROKER_IN_SYNC'])
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
   // A check sends several requests. A silent broker must not cost the timeout of each, but the first error names it.
@@ -102,7 +104,9 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
     if (problem) return finding('FAILED', topic, problem)
     return view.health.reasons
       .filter(({ code }) => !CHECKED_ELSEWHERE.has(code))
-      .map(({ level, message }) => finding('WARNING', topic, `The mirror's health is ${level}: ${message}.`))
+      .map(({ code, level, message }) =>
+        finding(BLOCKS_PROMOTE.has(code) ? 'FAILED' : 'WARNING', topic, `The mirror's health is ${level}: ${message}.`),
+      )
   })
 }
 

@@ -70,7 +70,7 @@ export class StatusPublisher {
   /** Set while this node is the publisher and its last attempt failed. */
   get fault(): string | undefined {
     return this.#isStarted && this.#failure !== undefined
-      ? `__lockstep_status cannot be written: ${this.#failure}`
+      ? `the status of the links is not published: ${this.#failure}`
       : undefined
   }
 
