@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { linkPath } from '../../../admin/resource-paths.ts'
 import { isAway, RestFailure } from '../../../admin/rest-failure.ts'
-import { retryWhileAway } from '../../../admin/retry-while-away.ts'
+import type { RetryOptions } from '../../../admin/retry-while-away.ts'
 import type { CutoverBody, CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
@@ -13,6 +13,7 @@ import { plain } from '../../output.ts'
 import { ProgressLines } from '../../progress-lines.ts'
 import { UsageError } from '../../usage-error.ts'
 import { counted } from '../../words.ts'
+import { acrossOutages } from './across-outages.ts'
 import { printCutover, printReadiness } from './cutover-output.ts'
 
 interface Options {
@@ -54,27 +55,51 @@ export const cutOver: CommandAction<Options> = async (context, topics, options) 
   })
 }
 
+const retryOptions = ({ terminal }: CommandContext, signal?: AbortSignal): RetryOptions => ({
+  deadlineMs: performance.now() + STALL_MS_MAX,
+  signal,
+  onUnavailable: error => terminal.err(`Retrying: ${plain(error.message)}\n`),
+})
+
 /** The node attaches a repeated request to the cutover that the first one began. */
 function begin(
-  { rest, terminal }: CommandContext,
+  context: CommandContext,
   body: CutoverBody,
   options: Options & { readonly signal: AbortSignal },
 ): Promise<CutoverData> {
   const { signal } = options
-  return retryWhileAway(() => rest.post<CutoverData>(pathOf(options), { body }), {
-    deadlineMs: performance.now() + STALL_MS_MAX,
-    signal,
-    onUnavailable: error => terminal.err(`Retrying: ${plain(error.message)}\n`),
-  }).catch(error => {
+  const request = (isSettling: boolean) =>
+    context.rest.post<CutoverData>(pathOf(options), { body }).catch(error => {
+      if (isSettling && error instanceof RestFailure && error.status === 400) return undefined
+      throw error
+    })
+  return acrossOutages(request, retryOptions(context, signal)).catch(error => {
     if (error !== signal.reason) throw error
     throw new Interrupted('The cutover may have begun. Run the command with --abort to roll it back.')
   })
 }
 
+/** There is no report while a cutover is in progress. */
+async function check(
+  context: CommandContext,
+  body: CutoverBody,
+  options: Options,
+): Promise<{ last?: CutoverData | undefined; report?: ReadinessData }> {
+  const reportNow = () => context.rest.post<ReadinessData>(`${pathOf(options)}:check`, { body })
+  if (options.dryRun) return { report: await reportNow() }
+  // A wrong URL fails at once.
+  await context.rest.clusterId()
+  return await acrossOutages(async isSettling => {
+    const last = await lastCutover(context, options)
+    if (last && !hasEnded(last)) return { last }
+    const report = await reportNow()
+    return report.ready || !isSettling ? { last, report } : undefined
+  }, retryOptions(context))
+}
+
 async function checkAndConfirm(context: CommandContext, body: CutoverBody, options: Options): Promise<void> {
-  const last = options.dryRun ? undefined : await lastCutover(context, options)
-  if (last && !hasEnded(last)) return context.terminal.err('A cutover is in progress. It keeps its original options.\n')
-  const report = await context.rest.post<ReadinessData>(`${pathOf(options)}:check`, { body })
+  const { last, report } = await check(context, body, options)
+  if (!report) return context.terminal.err('A cutover is in progress. It keeps its original options.\n')
   // A repeated command prints the result of the first.
   const promoted = new Set(last?.topics.map(topic => topic.mirror_topic_name))
   const isRepeated = (body.mirror_topic_names ?? []).every(name => promoted.has(name))
