@@ -45,3 +45,19 @@ test('a broker has one connection for everybody, a new one when it is lost or th
   ok(!moved.isOpen && !own.isOpen)
   await rejects(connections.to(1), /shutting down/)
 })
+
+test('callers share a failed attempt to connect, whose error names the broker, and a later one tries again', async () => {
+  const peers: (string | undefined)[] = []
+  const connections = new ClusterConnections({
+    listener: 'INTERNAL',
+    open: async ({ peerName }) => {
+      peers.push(peerName)
+      throw new Error('no response')
+    },
+    image: () => ({ ...emptyImage('c'), brokers: new Map([[1, brokerAt(9092)]]) }),
+  })
+  await Promise.all([rejects(connections.to(1), /no response/), rejects(connections.to(1), /no response/)])
+  strictEqual(peers.join(), 'broker 1 of this cluster')
+  await rejects(connections.to(1), /no response/)
+  strictEqual(peers.length, 2)
+})

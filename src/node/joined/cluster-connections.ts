@@ -37,8 +37,9 @@ export class ClusterConnections implements BrokerConnections {
     const address = this.#addressOf(brokerId)
     const known = this.#shared.get(brokerId)
     if (known && known.address === address.text) {
-      const connection = await known.connection.catch(() => undefined)
-      if (connection?.isOpen) return connection
+      // Callers share the failure of an attempt in flight too. Each would otherwise wait for two timeouts.
+      const connection = await known.connection
+      if (connection.isOpen) return connection
     }
     const present = this.#shared.get(brokerId)
     // Somebody else who waited for the same lost one was quicker.
@@ -46,6 +47,7 @@ export class ClusterConnections implements BrokerConnections {
     present?.connection.then(old => old.close()).catch(() => {})
     const shared = { address: address.text, connection: this.#connect(address.place) }
     this.#shared.set(brokerId, shared)
+    shared.connection.catch(() => this.#shared.get(brokerId) === shared && this.#shared.delete(brokerId))
     return await shared.connection
   }
 
