@@ -71,7 +71,7 @@ export const CONDITIONS: readonly Condition[] = [
       for (const to of ['brokers', coordinator, other] as const) cut('source', to)
     },
     mayBlock: ['reverse'],
-    blocker: unreachable('remote cluster'),
+    blocker: /(the other side of link|the remote link is blocked).*__lockstep_status cannot be read/,
   },
   {
     name: 'brokers-to-nodes',
