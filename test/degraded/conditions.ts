@@ -19,6 +19,8 @@ export interface Condition {
   readonly disables?: keyof Roles
   /** Every other operation must complete. */
   readonly mayBlock: readonly OperationName[]
+  /** Further operations that it may block together with the named condition. */
+  readonly mayBlockWith?: Readonly<Record<string, readonly OperationName[]>>
   /** What the dry run and the reason of a blocked operation must say. */
   readonly blocker: RegExp
 }
@@ -88,7 +90,9 @@ export const CONDITIONS: readonly Condition[] = [
       cut(coordinator, 'brokers')
       cut(other, 'brokers')
     },
-    mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart'],
+    mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart', 'drain'],
+    // A failover must reach the leader of each partition, or a broker that it can elect instead.
+    mayBlockWith: { 'node-to-node': ['failover'] },
     blocker: unreachable('broker'),
   },
   {

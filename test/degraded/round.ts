@@ -145,7 +145,11 @@ class Round {
   }
 
   async #judge(run: Run, operation: Operation, dryRun: string | undefined): Promise<void> {
-    const blockers = this.#conditions.filter(({ mayBlock }) => mayBlock.some(name => name === run.name))
+    const blockers = this.#conditions.filter(({ mayBlock, mayBlockWith }) =>
+      [...mayBlock, ...this.#conditions.flatMap(({ name }) => mayBlockWith?.[name] ?? [])].some(
+        name => name === run.name,
+      ),
+    )
     const { hasSucceeded, output } = await this.#execute(run, operation)
     const mayTakeMs = hasSucceeded && !operation.waits ? DEADLINE_SECONDS * 1000 : 0
     const namesBlocker = (text: string) => blockers.some(({ blocker }) => blocker.test(text))
@@ -209,8 +213,10 @@ class Round {
     const clusterPath = `/kafka/v3/clusters/${node.clusterId}`
     const read = (path: string) =>
       node.rest.request('GET', path).then(({ body }) => JSON.stringify(body, onlyReasons), messageOf)
-    const paths = ['/readyz', `${clusterPath}/links/${LINK}/mirrors/${topic}`]
-    return (await Promise.all(paths.map(read))).join('\n')
+    const readiness = await read('/readyz')
+    // Only its readiness explains why a node has not finished starting.
+    if (topic === 'restart' && !readiness.includes('"ready"')) return readiness
+    return `${readiness}\n${await read(`${clusterPath}/links/${LINK}/mirrors/${topic}`)}`
   }
 
   async #command(run: Run, text: string): Promise<{ hasSucceeded: boolean; hangs: boolean; output: string }> {

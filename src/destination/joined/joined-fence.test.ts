@@ -331,3 +331,10 @@ test('a broker that lags without leading, is silent or is down is named and does
   await clock.advance(11_000)
   match((await released).join('\n'), /^broker 1 .*no response.*\nbroker 2 .*refused.*\nbroker 3 is behind on metadata/)
 })
+
+test('the dry run of a failover warns if no Kafka broker responds, and that of a promote is refused', async () => {
+  const { fence, stale } = scene()
+  stale.set(1, 'down').set(2, 'down')
+  match((await fence.outlook(orders, 'failover')).warnings.join(), /no Kafka broker responds to this node: .*refused/)
+  await rejects(fence.outlook(orders, 'promote'), /refused/)
+})

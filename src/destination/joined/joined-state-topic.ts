@@ -154,12 +154,13 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
 
   /** Why this node may not know all mirrors, or undefined if its link state is current. */
   outdatedReason(): string | undefined {
-    const { state, clock } = this.#o
+    const { state, controller, clock } = this.#o
     const sinceMs = this.#led ? 0 : clock.monotonicMs() - (this.#reader?.currentAtMs ?? Number.NEGATIVE_INFINITY)
     if (!state.topic || (this.#isOpen && sinceMs < CURRENT_MS)) return undefined
-    if (this.#term() !== undefined) return 'this node is still loading the link state'
-    const cause = this.#vacancy() ?? `node ${state.leader}: ${this.#reader?.trouble ?? 'it does not respond'}`
-    return `this node cannot read the link state (${cause})`
+    const trouble = this.#reader?.trouble
+    if (trouble === undefined && !this.#isOpen) return 'this node is still loading the link state'
+    const kind = lockstepNode(controller.image, state.leader) ? 'node' : 'broker'
+    return `this node cannot read the link state (${trouble ?? `${kind} ${state.leader} does not respond`})`
   }
 
   /** The image is another one: who leads may have changed. Does not wait for what follows from it. */

@@ -69,7 +69,10 @@ export class TopicRelease {
     if (!topic) return { obstacles: new Map(), warnings: [] }
     const { image } = this.#o.controller
     const standings = this.#standings(topic, planOf(image, topic)).filter(({ isOurs }) => isOurs)
-    const minIsr = await this.#minIsr(topic, verb)
+    const unreachable: string[] = []
+    const minIsr = await this.#minIsr(topic, verb, error =>
+      unreachable.push(`the failover may have to wait, because no Kafka broker responds to this node: ${error}`),
+    )
     const obstacles = new Map(
       standings.flatMap(standing => {
         const obstacle = obstacleOf(standing, verb, minIsr)
@@ -77,7 +80,7 @@ export class TopicRelease {
       }),
     )
     const unwritable = verb === 'failover' ? minIsrWarnings(topic, standings, minIsr) : []
-    return { obstacles, warnings: [...unwritable, ...missingWarnings(standings)] }
+    return { obstacles, warnings: [...unreachable, ...unwritable, ...missingWarnings(standings)] }
   }
 
   /** Resolves when Java brokers lead all partitions, in new leader epochs; to what an operator should know. */
@@ -219,7 +222,7 @@ export class TopicRelease {
   }
 
   /** The default can come from a broker's own file. A failover does not depend on a broker reporting it. */
-  async #minIsr(topic: TopicImage, verb: Verb): Promise<number> {
+  async #minIsr(topic: TopicImage, verb: Verb, onUnknown?: (error: string) => void): Promise<number> {
     const { clock, client } = this.#o
     const override = this.#override(topic.name, MIN_ISR)
     if (override !== undefined) return Number(override)
@@ -234,8 +237,10 @@ export class TopicRelease {
       this.#minInSync.set(topic.id, { count, untilMs: nowMs + REMEMBERED_MS })
       return count
     } catch (error) {
-      if (verb === 'failover') return 1
-      throw error instanceof AggregateError ? error.errors[0] : error
+      const first: unknown = error instanceof AggregateError ? error.errors[0] : error
+      if (verb !== 'failover') throw first
+      onUnknown?.(messageOf(first))
+      return 1
     }
   }
 
