@@ -149,7 +149,10 @@ export class LedTopic {
       if (clock.monotonicMs() < deadline) continue
       const behind = partition.assignment.isr.filter(id => (followerEnds.get(id) ?? end) < end)
       if (behind.length === 0) throw new NotLinkCoordinator(`an ISR change of ${partition.name} is still in flight`)
-      throw new NotLinkCoordinator(`broker ${behind.join(', ')} has not replicated ${partition.name} to offset ${end}`)
+      const shrink = partition.isrProposal ? ', and the controller has not confirmed its removal from the ISR' : ''
+      throw new NotLinkCoordinator(
+        `broker ${behind.join(', ')} has not replicated ${partition.name} to offset ${end}${shrink}`,
+      )
     }
   }
 }

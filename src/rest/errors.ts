@@ -166,6 +166,13 @@ export const restErrors = {
     retriable: true,
     message: (d: { max: number }) => `too many event stream clients (limit ${d.max})`,
   },
+  PLACEMENT_UNKNOWN: {
+    status: 503,
+    restCode: 50003,
+    kafka: 'COORDINATOR_LOAD_IN_PROGRESS',
+    retriable: true,
+    message: (d: { reason: string }) => `the placement of partitions is unknown: ${d.reason}`,
+  },
   NOT_READY: {
     status: 503,
     restCode: 50003,

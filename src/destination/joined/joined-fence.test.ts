@@ -31,9 +31,9 @@ function scene({ security, minInSync = 2 }: { security?: ClusterSecurity; minInS
       highWatermark: async () => highWatermark,
       logEnd: async () => highWatermark,
       async topicConfig(broker, _topic, key) {
+        if (stale.get(broker) === 'down') throw new Error('connection refused')
         if (key !== 'max.message.bytes') return String(minInSync)
         if (stale.get(broker) === 'silent') await new Promise(() => {})
-        if (stale.get(broker) === 'down') throw new Error('connection refused')
         if (stale.get(broker) === 'topic')
           throw new BrokerError('DescribeConfigs', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         return stale.get(broker) === 'config' ? '78' : '1000000'

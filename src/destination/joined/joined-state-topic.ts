@@ -20,6 +20,7 @@ import {
 import type { ClusterCommands } from '../../metadata/cluster-commands.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
 import { lockstepNode, lockstepNodes } from '../../metadata/lockstep-nodes.ts'
+import { isDraining } from '../../metadata/placement/usable-brokers.ts'
 import type { ReplicaSet } from '../../replica/replica-set.ts'
 import { LedTopic } from '../led-topic.ts'
 import { ReplayedTopic } from '../replayed-topic.ts'
@@ -196,8 +197,10 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
     if (!state.topic) return `${state.name} does not exist yet`
     if (state.leader < 0) return `${state.name} has no leader now`
     if (lockstepNode(controller.image, state.leader)) return undefined
-    const nodes = lockstepNodes(controller.image).filter(({ isActive }) => isActive).length
-    return `${state.name} is led by broker ${state.leader}, which is not a Lockstep node (running Lockstep nodes: ${nodes})`
+    const nodes = lockstepNodes(controller.image).flatMap(({ isActive, brokerId }) => (isActive ? brokerId : []))
+    const areDrained = nodes.length > 0 && nodes.every(id => isDraining(controller.image, id))
+    const remedy = areDrained ? `. All of them are drained: run "lockstep node drain ${nodes[0]} --resume"` : ''
+    return `${state.name} is led by broker ${state.leader}, which is not a Lockstep node (running Lockstep nodes: ${nodes.length})${remedy}`
   }
 
   /** Reads where the present leader is: here, or over the network. */

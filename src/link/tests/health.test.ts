@@ -183,6 +183,18 @@ test('a node that is cut off from the controller knows neither lag nor health', 
   await world.engine.stop()
 })
 
+test('a node that is cut off from the controller refuses a failover and its dry run, but pauses', async () => {
+  const { world, brokers } = await mirroring()
+  brokers.stale = 'node 101 is cut off'
+  const outcome = async (verb: 'failover' | 'pause', validateOnly: boolean) => {
+    const [row] = await world.engine.alterMirrors('west', verb, { selection: { names: ['orders'] }, validateOnly })
+    return [row?.errorCode, row?.errorMessage]
+  }
+  for (const isDry of [true, false]) deepEqual(await outcome('failover', isDry), [50003, brokers.stale])
+  deepEqual(await outcome('pause', false), [null, null])
+  await world.engine.stop()
+})
+
 test('a partition without a leader, or led by a Kafka broker, is unhealthy and has no lag', async () => {
   const { world, brokers, health, message, mirror } = await mirroring()
   brokers.leader = { id: 2, kind: 'kafka' }

@@ -116,7 +116,7 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
   if (replicas?.leader?.kind === 'kafka') {
     const remedy =
       replicas.nodes.length > 0
-        ? `Check ${named('node', replicas.nodes, 'or')} with "lockstep node list"`
+        ? `Check ${named('node', replicas.nodes, 'or')} with "lockstep node list", or move the topic to a running node with "lockstep mirror move"`
         : 'Move the topic back to a node with "lockstep mirror move"'
     return yield [
       'LED_BY_KAFKA',

@@ -20,6 +20,8 @@ export const joinedPlacement = (of: {
   readonly mover: Pick<MirrorMover, 'move' | 'drain' | 'resume'>
   readonly evictor: Pick<Evictor, 'foreignPartitions'>
   readonly watch: Pick<MirrorWatch, 'misplacedPartitions'>
+  /** Why this node's metadata may be outdated. */
+  readonly staleReason: () => string | undefined
 }): PlacementAdmin => ({
   move: ({ node, topics, partition }, { validateOnly }) => {
     const { topicIds: idByName } = of.controller.image
@@ -29,5 +31,9 @@ export const joinedPlacement = (of: {
   drain: (node, { validateOnly }) => of.mover.drain(node, { dryRun: validateOnly }),
   resume: node => of.mover.resume(node),
   foreignPartitions: () => of.evictor.foreignPartitions(),
-  misplacedPartitions: () => of.watch.misplacedPartitions(),
+  misplacedPartitions() {
+    const reason = of.staleReason()
+    if (reason !== undefined) throw restError('PLACEMENT_UNKNOWN', { reason })
+    return of.watch.misplacedPartitions()
+  },
 })

@@ -1,5 +1,5 @@
 /** The status of a mirror is what the Kafka brokers hold: with single network paths cut, and with a wrong clock. */
-import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -140,4 +140,5 @@ test('a node that is cut off from the controller shows no lag and an unknown hea
   match(shown.reason ?? '', /^node 1001 is cut off from the controller/)
   deepStrictEqual([shown.max_lag, ...shown.mirror_lags.map(({ lag }) => lag)], [null, null, null])
   strictEqual(/^lockstep_mirror_lag_\w+\{link="west",topic="orders"/m.test(await metricsOf(first)), false)
+  await rejects(first.rest.call('GET', '/placement'), /503.*cut off from the controller/)
 })

@@ -75,9 +75,19 @@ function notesOf(answer: readonly AlterRow[], isDry: boolean): string[] {
       ? [`Offsets deleted at the source: ${deleted}. Only a mirror with independent retention keeps its copies.`]
       : []),
     ...(aborted > 0 ? [`Open transactions ${isDry ? 'that would be ' : ''}aborted: ${aborted}`] : []),
-    ...(atRisk > 0 ? [`${byteText(atRisk)} of old data will soon be deleted by the restored retention.`] : []),
+    ...(atRisk > 0
+      ? [`${byteText(atRisk)} of old data will soon be deleted by the restored retention: ${topicsAtRisk(answer)}`]
+      : []),
     ...new Set(answer.flatMap(row => row.warnings ?? [])),
   ]
+}
+
+const TOPICS_SHOWN_MAX = 10
+
+function topicsAtRisk(rows: readonly AlterRow[]): string {
+  const names = rows.filter(row => row.retention_bytes_at_risk).map(row => row.mirror_topic_name)
+  const more = names.length > TOPICS_SHOWN_MAX ? ` and ${names.length - TOPICS_SHOWN_MAX} more` : ''
+  return `${names.slice(0, TOPICS_SHOWN_MAX).join(', ')}${more}.`
 }
 
 /** The records that a failover leaves at the source. The lag excludes writes after the source's last response. */

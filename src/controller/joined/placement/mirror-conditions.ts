@@ -23,14 +23,10 @@ export interface MirrorCondition {
 }
 
 /**
- * Undefined = led by its preferred Lockstep node. If no other node can lead, one that a pending reassignment removes
- * does. For Lockstep's own topics that includes a draining node, because a failover needs a link coordinator.
+ * Undefined = led by its preferred Lockstep node. If no other node can lead, one that is draining or that a pending
+ * reassignment removes does, because mirroring and failover need a node.
  */
-export function conditionOf(
-  image: MetadataImage,
-  partition: PartitionImage,
-  owner: 'mirror' | 'own' = 'mirror',
-): MirrorCondition | undefined {
+export function conditionOf(image: MetadataImage, partition: PartitionImage): MirrorCondition | undefined {
   const goal = reassignmentGoal(partition)
   const nodes = lockstepReplicas(image, goal)
   const [preferred] = goal
@@ -42,7 +38,7 @@ export function conditionOf(
   if (leader < 0) return { name: 'WITHOUT_LEADER', returnsTo: undefined }
   if (!isLockstepNode(image, preferred)) return { name: 'NOT_PREFERRED', returnsTo: undefined }
   if (!isLockstepNode(image, leader)) {
-    const lastResort = lockstepReplicas(image, partition.replicas).find(owner === 'own' ? isInSync : available)
+    const lastResort = lockstepReplicas(image, partition.replicas).find(isInSync)
     return { name: 'LED_BY_KAFKA', returnsTo: nodes.find(available) ?? lastResort }
   }
   if (leader === preferred) return undefined

@@ -33,7 +33,8 @@ test('a partition is as it should be, or has one condition and perhaps somebody 
     deepStrictEqual([condition?.name, condition?.returnsTo], [name, returnsTo], partition.replicas.join())
   }
   const draining = joinedImage({ brokers, brokerConfigs: { 1001: { [DRAINING_CONFIG]: 'true' } } })
-  strictEqual(conditionOf(draining, partitionOn([1001, 1], { leader: 1 }))?.returnsTo, undefined)
+  strictEqual(conditionOf(draining, partitionOn([1001, 1002, 1], { leader: 1 }))?.returnsTo, 1002)
+  strictEqual(conditionOf(draining, partitionOn([1001, 1], { leader: 1 }))?.returnsTo, 1001, 'no other node can lead')
 })
 
 function watchOver(t: TestContext, topics: Record<string, PartitionImage[]>) {

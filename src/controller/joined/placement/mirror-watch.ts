@@ -134,7 +134,7 @@ export class MirrorWatch implements ImageSubscriber {
       if (owner === 'foreign') this.#topics.delete(id)
       if (!topic || (owner !== 'mirror' && owner !== 'own')) continue
       for (const [partition, placed] of topic.partitions.entries()) {
-        const condition = conditionOf(image, placed, owner)
+        const condition = conditionOf(image, placed)
         if (condition) yield { key: `${id}-${partition}`, topic, partition, placed, condition }
       }
     }

@@ -162,6 +162,11 @@ type Outcome = Omit<AlterMirrorRow, 'mirrorTopicName' | 'lags'>
 
 async function outcome(context: OperationContext, id: MirrorId, request: Plan): Promise<Outcome> {
   try {
+    // Every other action moves partitions, which needs the controller.
+    const stale = ['pause', 'resume'].includes(request.verb)
+      ? undefined
+      : context.destination.replication?.staleReason()
+    if (stale !== undefined) throw new NotLinkCoordinator(stale)
     await request.fits
     const result = await actions[request.verb][request.validateOnly ? 'preview' : 'run'](context, id, request)
     return { errorCode: null, errorMessage: null, ...result }
