@@ -15,6 +15,8 @@ export interface Condition {
   readonly apply: (site: Site, roles: Roles) => Promise<void> | void
   /** It is applied while the operations run, instead of before them. */
   readonly interrupts?: true
+  /** How long it can take to be noticed, if longer than usual. */
+  readonly detectionMs?: number
   /** The node that it takes out of service. */
   readonly disables?: keyof Roles
   /** Every other operation must complete. */
@@ -72,6 +74,8 @@ export const CONDITIONS: readonly Condition[] = [
     apply: ({ cut }, { coordinator, other }) => {
       for (const to of ['brokers', coordinator, other] as const) cut('source', to)
     },
+    // The period of the peer check, a read of the status topic that is in flight, and the check's own read.
+    detectionMs: 5000 + 2 * 12_000 + 3000,
     mayBlock: ['reverse'],
     blocker: /(the other side of link|the remote link is blocked).*__lockstep_status cannot be read/,
   },

@@ -24,7 +24,7 @@ import {
 import { LINK, NODE_IDS, type Site, startSite } from './site.ts'
 import { assertTruthfulStatus } from './truthful-status.ts'
 
-/** Longer than a broker session, the lag time, and a peer check that times out, so that a dry run can know the condition. */
+/** Longer than a broker session, the lag time and a request timeout, so that a dry run can know the condition. */
 const DETECTION_MS = 20_000
 /** A command that has not exited by then hangs. */
 const HANG_MS = (DEADLINE_SECONDS + 45) * 1000
@@ -91,7 +91,8 @@ class Round {
     const operations = OPERATION_NAMES.map(name => [this.#runOf(name), OPERATIONS[name] as Operation] as const)
     await Promise.all([createMirror(status.cell), ...operations.map(([run, { prepare }]) => prepare(run.cell))])
 
-    if (await this.#apply(({ interrupts }) => !interrupts)) await delay(DETECTION_MS)
+    if (await this.#apply(({ interrupts }) => !interrupts))
+      await delay(Math.max(...this.#conditions.map(({ detectionMs = DETECTION_MS }) => detectionMs)))
     const stage = async (number: number, interrupt = async () => {}) => {
       const rows = operations.filter(([, operation]) => (operation.stage ?? 0) === number)
       const dryRuns = await Promise.all(rows.map(([run, operation]) => this.#begin(run, operation)))
