@@ -29,7 +29,7 @@ public final class LogEndsCommand implements Command {
             for (RecordBatch batch : records.batches()) end = batch.nextOffset();
         } finally {
             // close() would also flush and trim the broker's file.
-            records.closeHandlers();
+            records.channel().close();
         }
         return end;
     }
