@@ -146,6 +146,7 @@ test('rights that are missing are warnings with what to grant, and creation pass
   const { found, state, results } = await preflight(configs)
   equal(state('DESCRIBE_TOPICS'), 'WARNING')
   match(found('DESCRIBE_TOPICS')?.hint ?? '', /Grant the link's principal DESCRIBE and READ/)
+  match(found('DESCRIBE_TOPICS')?.hint ?? '', /allow\.everyone\.if\.no\.acl\.found=true.*locks out other clients/)
   match(found('STATUS_TOPIC')?.message ?? '', /is not authorized to describe topic __lockstep_status/)
   match(found('GROUPS')?.message ?? '', /lacks ListGroups/)
   match(found('ACLS')?.message ?? '', /lacks DescribeAcls/)

@@ -17,6 +17,10 @@ import { hintOf, sentence, validationFailed } from './reach-checks.ts'
 /** What another Lockstep cluster publishes. */
 const STATUS_TOPIC = '__lockstep_status'
 
+/** At an open source, the first ACL on a resource denies it to every other principal. */
+const grantHint = (permission: string): string =>
+  `Grant the link's principal ${permission}. If the source has allow.everyone.if.no.acl.found=true, add ACLs only to resource patterns that already have one: a first ACL, also on '*', locks out other clients.`
+
 export interface AccessSubject {
   readonly link: string
   readonly configs: LinkConfigs
@@ -45,7 +49,7 @@ function checkTopics(checks: CheckList, { names, unreadable, configsError }: Sur
     checks.warn(
       'DESCRIBE_TOPICS',
       'The link found no topics to mirror on the remote cluster.',
-      "Grant the link's principal DESCRIBE and READ on the source topics.",
+      grantHint('DESCRIBE and READ on the source topics'),
     )
   else checks.passed('DESCRIBE_TOPICS', `The link found ${own.length} topic(s) that can be mirrored.`)
   const closed = unreadable.filter(name => !isNeverMirrored(name))
@@ -53,21 +57,20 @@ function checkTopics(checks: CheckList, { names, unreadable, configsError }: Sur
     checks.warn(
       'READ_TOPICS',
       `The link is not authorized to read ${closed.length} topic(s): ${some(closed)}.`,
-      "Grant the link's principal READ on the source topics.",
+      grantHint('READ on the source topics'),
     )
   else if (own.length > 0) checks.passed('READ_TOPICS', 'The remote cluster reports no missing READ permissions.')
   if (configsError)
     checks.warn(
       'DESCRIBE_CONFIGS',
       `Topic configs cannot be read: ${configsError.message}.`,
-      "Grant the link's principal DESCRIBE_CONFIGS on the source topics.",
+      grantHint('DESCRIBE_CONFIGS on the source topics'),
     )
   else if (names.length > 0) checks.passed('DESCRIBE_CONFIGS', 'The link can read topic configs.')
 }
 
 async function checkStatusTopic(checks: CheckList, topics: SurveyedTopics, { source }: AccessSubject): Promise<void> {
-  const hint =
-    "Grant the link's principal DESCRIBE and READ on __lockstep_status, which is used to detect mirror loops."
+  const hint = grantHint('DESCRIBE and READ on __lockstep_status, which is used to detect mirror loops')
   if (topics.names.includes(STATUS_TOPIC)) {
     if (topics.unreadable.includes(STATUS_TOPIC))
       checks.warn('STATUS_TOPIC', `The link is not authorized to read ${STATUS_TOPIC} on the remote cluster.`, hint)
@@ -92,7 +95,7 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
     return
   }
   const missing = survey.missingApis.filter(name => groupSyncApis.includes(name))
-  const hint = "Grant the link's principal DESCRIBE on the groups or on the cluster."
+  const hint = grantHint('DESCRIBE on the groups or on the cluster')
   try {
     if (missing.length > 0) throw new SourceError('unsupported-version', `the source lacks ${missing.join(', ')}`)
     const groups = await source.listGroups()
@@ -101,7 +104,7 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
       checks.warn(
         'GROUPS',
         'The link found no groups on the remote cluster.',
-        `${hint} Ignore this if there are none yet.`,
+        `Ignore this if there are none yet. ${hint}`,
       )
   } catch (error) {
     checks.warn('GROUPS', `Groups of the remote cluster cannot be listed: ${messageOf(error)}.`, hint)
@@ -120,7 +123,7 @@ async function checkAcls(checks: CheckList, survey: SourceSurvey, { configs, sou
     if (there.kind === 'acls') checks.passed('ACLS', `The link found ${there.acls.length} ACL(s).`)
     else checks.warn('ACLS', 'The remote cluster has no authorizer, so there are no ACLs to sync.')
   } catch (error) {
-    const hint = "Grant the link's principal DESCRIBE on the cluster."
+    const hint = grantHint('DESCRIBE on the cluster')
     checks.warn('ACLS', `ACLs of the remote cluster cannot be read: ${messageOf(error)}.`, hint)
   }
 }
