@@ -124,3 +124,19 @@ test('a failover of a partition that was never fetched says that its lag is unkn
     /lag of 1 partition is unknown/,
   )
 })
+
+test('the result of an action that moves clients says that they must restart', async () => {
+  const engine = new FakeEngine()
+  const row = { lags: [], partitions: [], openTransactions: 0, mirrorTopicName: 'orders' }
+  engine.rows = [{ ...row, errorCode: null, errorMessage: null }]
+  const stderrOf = async (...args: string[]): Promise<string> =>
+    (await lockstep(engine, ['mirror', ...args, 'orders', '--link', 'west'])).err
+  const restart = /Restart the clients against this cluster/
+  for (const action of ['promote', 'failover', 'reverse-and-start', 'reverse-and-pause']) {
+    match(await stderrOf(action, '--force'), restart)
+    doesNotMatch(await stderrOf(action, '--dry-run'), restart)
+  }
+  doesNotMatch(await stderrOf('pause'), restart)
+  engine.rows = [{ ...row, errorCode: 400, errorMessage: 'no' }]
+  doesNotMatch(await stderrOf('promote', '--force'), restart)
+})

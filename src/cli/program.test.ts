@@ -212,7 +212,8 @@ test('failover --wait follows the topics until they are STOPPED', async () => {
     { mirrorTopicName: 'orders', errorCode: null, errorMessage: null, lags: [], partitions: [], openTransactions: 0 },
   ]
   const result = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west', '--wait=5'])
-  deepStrictEqual([result.code, result.err], [0, 'orders: STOPPED\n'])
+  strictEqual(result.code, 0)
+  match(result.err, /^orders: STOPPED\nRestart the clients .*\n$/)
 })
 
 test('an error of the node goes to stderr with its hint and exit code 1', async () => {

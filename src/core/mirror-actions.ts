@@ -27,7 +27,13 @@ export interface MirrorActionRow {
   /** Involves the remote cluster, and needs the ALTER permission on this one. */
   readonly bidirectional?: boolean
   readonly losesData?: boolean
+  /** Clients move to this cluster afterwards, so the result shows `RESTART_CLIENTS`. */
+  readonly movesClients?: boolean
 }
+
+/** A running consumer validates its position against leader epochs, and a mirror's differ from its source's. */
+export const RESTART_CLIENTS =
+  'Restart the clients against this cluster. A running consumer that is only redirected, for example through DNS, can skip or repeat records.'
 
 /** An active mirror shows its link's problem as its status. */
 const following = ['ACTIVE', 'LINK_PAUSED', 'LINK_FAILED', 'SOURCE_UNAVAILABLE'] as const
@@ -37,6 +43,7 @@ const reversal = {
   reached: ['STOPPED'],
   abandoned: [...following, 'PAUSED'],
   endsAtPeer: true,
+  movesClients: true,
   bidirectional: true,
 } as const
 
@@ -46,6 +53,7 @@ const rows = {
     summary: 'make mirror topics writable once they have caught up; stop the producers at the source first',
     options: ['together'],
     reached: ['STOPPED'],
+    movesClients: true,
   },
   failover: {
     label: 'Fail over',
@@ -53,6 +61,7 @@ const rows = {
     options: ['together', 'keepRetention'],
     reached: ['STOPPED'],
     losesData: true,
+    movesClients: true,
   },
   pause: {
     label: 'Pause',

@@ -1,6 +1,6 @@
 /** What becomes of each topic after a verb was accepted, until all are where the verb leads; what was refused, in place. */
 
-import { hasCompleted } from '../../core/mirror-actions.ts'
+import { findMirrorAction, hasCompleted, RESTART_CLIENTS } from '../../core/mirror-actions.ts'
 import { lagOf } from '../../rest/schemas/health-text.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
 import { call } from '../api/api-client.ts'
@@ -58,6 +58,7 @@ export function Progress({ link, verb, rows }: ProgressProps) {
           </li>
         ))}
       </ul>
+      {there > 0 && findMirrorAction(verb)?.movesClients ? <p>{RESTART_CLIENTS}</p> : null}
       <Findings rows={rows} />
     </div>
   )

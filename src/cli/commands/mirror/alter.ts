@@ -1,12 +1,18 @@
 /** `lockstep mirror promote`, `failover` and the other mirror actions: confirm, run, print and optionally wait. */
 
-import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import {
+  type MirrorAction,
+  type MirrorActionOptions,
+  mirrorActions,
+  RESTART_CLIENTS,
+} from '../../../core/mirror-actions.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
-import { confirm } from '../../context.ts'
+import { type CommandContext, confirm } from '../../context.ts'
 import { PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
 import { announceDryRun, plain, printWarnings } from '../../output.ts'
+import { wrapText } from '../../text-width.ts'
 import { UsageError } from '../../usage-error.ts'
 import { dryRunWarnings } from '../mirror-warnings.ts'
 import { isRefused, lossOf, printAlterRows, refusalText } from './alter-rows.ts'
@@ -58,9 +64,16 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     const names = accepted(rows).map(row => row.mirror_topic_name)
     if (timeoutMs !== undefined && !dryRun && names.length > 0)
       await waitUntil(context, names, { link, action, timeoutMs, startMs })
+    if (mirrorActions[action].movesClients && !dryRun && names.length > 0) printNextStep(context, wait !== undefined)
     const refusal = refusalText(rows)
     if (refusal !== undefined) throw names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
   }
+}
+
+function printNextStep({ format, terminal }: CommandContext, hasWaited: boolean): void {
+  if (format !== 'human') return
+  const text = hasWaited ? RESTART_CLIENTS : `When the action has completed: ${RESTART_CLIENTS}`
+  terminal.err(`${wrapText(text, terminal.columns())}\n`)
 }
 
 const asSentence = (text: string): string => plain(text).replace(/\.?$/, '.')
