@@ -1,6 +1,7 @@
 /** The terminal that the process was started in; made by bin/lockstep. */
 import { emitKeypressEvents } from 'node:readline'
 import { createInterface } from 'node:readline/promises'
+import { StopSignals } from '../core/stop-signals.ts'
 import type { Terminal } from './terminal.ts'
 
 /** Colours are for screens, and not where NO_COLOR says so. */
@@ -54,20 +55,28 @@ async function ask(question: string): Promise<string> {
   }
 }
 
-async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>, exitNotice?: string): Promise<T> {
   const controller = new AbortController()
-  const abort = () => {
-    // A second Ctrl-C does not wait for anything.
-    if (controller.signal.aborted) process.exit(130)
+  const signals = new StopSignals()
+  const exit = (code: number) => {
+    if (exitNotice !== undefined) process.stderr.write(`${exitNotice}\n`)
+    process.exit(code)
+  }
+  const abort = (signal: NodeJS.Signals) => {
+    // Only a second Ctrl-C skips the clean-up. On a busy machine, a forwarded SIGTERM can arrive any time later.
+    if (signals.isSecond(signal, performance.now()) && signal === 'SIGINT') exit(130)
     controller.abort()
   }
+  const hangUp = () => exit(129)
   process.on('SIGINT', abort)
   process.on('SIGTERM', abort)
+  if (exitNotice !== undefined) process.on('SIGHUP', hangUp)
   try {
     return await work(controller.signal)
   } finally {
     process.off('SIGINT', abort)
     process.off('SIGTERM', abort)
+    process.off('SIGHUP', hangUp)
   }
 }
 

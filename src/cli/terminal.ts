@@ -16,8 +16,11 @@ export interface Terminal {
   readonly ask: (question: string) => Promise<string>
   /** Aborted when nobody reads standard output any more. */
   readonly outClosed: AbortSignal
-  /** Runs `work`; its signal is aborted by Ctrl-C, which otherwise ends the process. */
-  readonly interruptible: <T>(work: (signal: AbortSignal) => Promise<T>) => Promise<T>
+  /**
+   * Runs `work`. Ctrl-C or SIGTERM aborts its signal instead of ending the process. If a second Ctrl-C or SIGHUP ends
+   * the process before `work` has, `exitNotice` goes to standard error.
+   */
+  readonly interruptible: <T>(work: (signal: AbortSignal) => Promise<T>, exitNotice?: string) => Promise<T>
   /** Calls `listener` for each key, by name ("q", "up", "space"), until the returned function is called. */
   readonly onKeys: (listener: (key: string) => void) => () => void
   readonly onResize: (listener: () => void) => () => void

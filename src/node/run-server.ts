@@ -3,6 +3,7 @@
 import { messageOf, OperationalError } from '../core/errors.ts'
 import { LoggerLevels } from '../core/logger-levels.ts'
 import { withOrigins } from '../core/property-origins.ts'
+import { StopSignals } from '../core/stop-signals.ts'
 import { endOnFatalErrors } from './fatal-errors.ts'
 import { checkCluster } from './joined/check-cluster.ts'
 import type { JoinedSettings } from './joined/joined-settings.ts'
@@ -114,10 +115,9 @@ function propertiesOf(options: ServerOptions, origins: Map<string, string>): Map
 /** Resolves with the first SIGINT or SIGTERM; the second one ends the process at once. */
 function signalled(): Promise<NodeJS.Signals> {
   return new Promise(resolve => {
-    let seen = 0
+    const signals = new StopSignals()
     const onSignal = (signal: NodeJS.Signals) => {
-      seen++
-      if (seen > 1) process.exit(1)
+      if (signals.isSecond(signal, performance.now())) process.exit(1)
       resolve(signal)
     }
     process.on('SIGINT', onSignal)

@@ -108,9 +108,9 @@ test('one signal stops a node with clients that wait and write; a second one end
     if (pid === undefined) throw new Error('the node does not run')
     process.kill(pid, 'SIGTERM')
     if (signals > 1) {
-      // Two at once would count as one.
+      // The same signal within a second would count as a copy of the first.
       await eventually(() => match(node.output, /"msg":"stopping"/))
-      if (node.pid !== undefined) process.kill(pid, 'SIGTERM')
+      if (node.pid !== undefined) process.kill(pid, 'SIGINT')
     }
     await eventually(() => strictEqual(node.pid, undefined))
     await Promise.all(waiting.map(client => client.closed))
