@@ -93,6 +93,13 @@ groups:
           summary: "Records of {{ $labels.topic }} are stranded at the source of link {{ $labels.link }}"
           description: "The old source has records beyond the point where the mirror stopped. Producers may still be writing to it."
           runbook: docs/alerts.md#locksteprecordsstranded
+      - alert: LockstepCutoverBlocksWrites
+        expr: max by (cluster, link) (lockstep_cutover_write_block_seconds) > 180
+        labels: { severity: critical }
+        annotations:
+          summary: "The cutover of link {{ $labels.link }} has blocked producers for {{ $value | humanizeDuration }}"
+          description: "The cutover has neither completed nor rolled back. Its topics may be writable on neither cluster."
+          runbook: docs/alerts.md#lockstepcutoverblockswrites
       - alert: LockstepRolesWaiting
         expr: max by (cluster, link, topic) (lockstep_mirror_state{state=~"PENDING_SYNCHRONIZE|PENDING_MIRROR"}) == 1
         for: 15m

@@ -11,6 +11,7 @@ import { OtherNodes } from './mirror/other-nodes.ts'
 import { IncidentCounts } from './mirror/partition/partition-figures.ts'
 import { acceptProposal } from './operations/accept-proposal.ts'
 import { Cutovers } from './operations/cutover/cutovers.ts'
+import { resumedGroups } from './operations/cutover/resumed-groups.ts'
 import { adoptGroup } from './operations/links/adopt-group.ts'
 import { adoptPeerId } from './operations/links/adopt-peer-id.ts'
 import { alterLinkConfigs } from './operations/links/alter-link-configs.ts'
@@ -273,6 +274,10 @@ export class Engine implements api.LinkEngine {
   async checkGroupOffsets(link: string): Promise<void> {
     const context = this.#readable()
     await checkGroupOffsets(context, requireLink(context, link).linkId)
+  }
+
+  async listCutoverGroups(link: string): Promise<api.CutoverGroupView[]> {
+    return await resumedGroups(this.#readable(), link)
   }
 
   async adoptGroup(link: string, group: string): Promise<number> {

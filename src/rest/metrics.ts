@@ -1,5 +1,7 @@
 /** The link metrics as rows, rendered straight from the engine's views; used by /metrics and by the generated docs. */
 import {
+  type CutoverSummary,
+  cutoverStates,
   type GroupOffsetView,
   healthLevels,
   type LinkEngine,
@@ -84,6 +86,14 @@ const perPartition =
     })
 
 const secondsOf = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000)
+
+const perCutover =
+  (value: (cutover: CutoverSummary) => number | null) =>
+  ({ links }: Facts): Sample[] =>
+    links.flatMap(({ name: link, cutover }) => {
+      const found = cutover ? value(cutover) : null
+      return found === null ? [] : [{ labels: { link }, value: found }]
+    })
 
 const PARTITION_LABELS = ['link', 'topic', 'partition'] as const
 
@@ -194,6 +204,43 @@ export const linkMetricRows: readonly LinkMetric[] = [
       mirrors.flatMap(({ linkName: link, mirrorTopicName: topic, reversal }) =>
         reversal ? [{ labels: { link, topic }, value: reversal.abortedTransactions }] : [],
       ),
+  },
+  {
+    name: 'lockstep_cutover_state',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'State of the last cutover of the link: 1 for the state it is in, 0 for the others; absent if it has had none',
+    labels: ['link', 'state'],
+    samples: ({ links }) =>
+      links.flatMap(({ name: link, cutover }) =>
+        cutover
+          ? cutoverStates.map(state => ({ labels: { link, state }, value: cutover.state === state ? 1 : 0 }))
+          : [],
+      ),
+  },
+  {
+    name: 'lockstep_cutover_topics',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Topics in the last cutover of the link',
+    labels: ['link'],
+    samples: perCutover(({ topics }) => topics.length),
+  },
+  {
+    name: 'lockstep_cutover_write_block_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Time for which the unfinished cutover has blocked producers at the source; 0 without a block, and once the cutover has ended',
+    labels: ['link'],
+    samples: perCutover(({ blockedMs }) => blockedMs / 1000),
+  },
+  {
+    name: 'lockstep_cutover_deadline_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Unix time at which the cutover rolls back; absent once its promote or rollback has begun',
+    labels: ['link'],
+    samples: perCutover(({ deadlineMs }) => secondsOf(deadlineMs ?? undefined)),
   },
   {
     name: 'lockstep_link_state',

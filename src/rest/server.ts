@@ -17,6 +17,7 @@ import { clusterRoutes } from './routes/clusters.ts'
 import { consumerGroupRoutes } from './routes/consumer-groups.ts'
 import { consumerLagRoutes } from './routes/consumer-lags.ts'
 import { cutoverRoutes } from './routes/cutover.ts'
+import { cutoverGroupRoutes } from './routes/cutover-status.ts'
 import { eventRoutes } from './routes/events.ts'
 import { groupRoutes } from './routes/groups.ts'
 import { healthRoutes } from './routes/health.ts'
@@ -116,6 +117,7 @@ export function restRoutes(routes: RestApp, context: RestContext): void {
   mirrorRoutes(routes, context)
   verificationRoutes(routes, context)
   cutoverRoutes(routes, context)
+  cutoverGroupRoutes(routes, context)
   eventRoutes(routes, context)
   groupRoutes(routes, context)
   linkAclRoutes(routes, context)

@@ -154,7 +154,23 @@ const mirrorCases: readonly AlertCase[] = [
   },
 ]
 
+const writeBlock = `lockstep_cutover_write_block_seconds{${node},link="west"}`
+
 const linkCases: readonly AlertCase[] = [
+  {
+    alert: 'LockstepCutoverBlocksWrites',
+    series: { [writeBlock]: '0x9 30+60x10' },
+    quiet: 12,
+    fires: 13,
+    labels: ofLink,
+  },
+  // A cutover that rolls back at its default timeout, and a second one that completes.
+  {
+    alert: 'LockstepCutoverBlocksWrites',
+    series: { [writeBlock]: '0x9 2 62 122 0 5 0x50' },
+    quiet: 12,
+    fires: 'never',
+  },
   {
     alert: 'LockstepRecordsStranded',
     series: { [`lockstep_mirror_stranded_records{${mirror}}`]: '0x9 60+60x10' },

@@ -3,7 +3,7 @@ import type { LinkEngineEvent } from '../../rest/schemas/events.ts'
 import type { CommandAction } from '../command-row.ts'
 import type { CommandContext } from '../context.ts'
 import { wholeNumber } from '../number-option.ts'
-import { paint } from '../output.ts'
+import { paint, plain } from '../output.ts'
 import { UsageError } from '../usage-error.ts'
 import { counted, dateText, grouped, timeText } from '../words.ts'
 
@@ -14,7 +14,7 @@ interface Options {
   readonly max?: string
 }
 
-const TYPES = ['state', 'task', 'lag', 'link']
+const TYPES = ['state', 'task', 'lag', 'link', 'cutover']
 
 export const followEvents: CommandAction<Options> = async (context, _args, options) => {
   const unknown = (options.type ?? []).find(type => !TYPES.includes(type))
@@ -68,6 +68,8 @@ function factsOf(event: LinkEngineEvent, painted: (text: string) => string): str
       const error = event.link_error === 'NO_ERROR' ? '' : (event.link_error ?? '')
       return [event.link_name, painted(event.link_state ?? 'deleted'), error, event.link_error_message ?? '']
     }
+    case 'cutover':
+      return [event.link_name, plain(event.message)]
     case 'lag': {
       const lag = event.max_lag === null ? 'lag unknown' : `lag ${grouped(event.max_lag)}`
       const time = event.max_lag_ms === null ? '' : timeText(event.max_lag_ms)

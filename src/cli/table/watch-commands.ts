@@ -70,9 +70,9 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
       maybeLink('only events of one link'),
       {
         flags: '--type <type>',
-        text: 'only state, task, lag or link events; repeatable',
+        text: 'only state, task, lag, link or cutover events; repeatable',
         repeatable: true,
-        completes: ['state', 'task', 'lag', 'link'],
+        completes: ['state', 'task', 'lag', 'link', 'cutover'],
       },
       { flags: '--after <id>', text: 'start after this event, if the node still retains it' },
       { flags: '--max <n>', text: 'exit after this number of events' },

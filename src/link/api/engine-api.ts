@@ -3,6 +3,7 @@ import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-action
 import type { Uuid } from '../../core/uuid.ts'
 import type { LinkCheck } from './check-list.ts'
 import type { CutoversApi } from './cutover-api.ts'
+import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 import type { EventsApi } from './event-api.ts'
 import type { LinkHealthView, MirrorHealth } from './health-api.ts'
 import type { SourceTopicsApi } from './source-topics-api.ts'
@@ -11,6 +12,8 @@ import type { VerificationsApi } from './verification-api.ts'
 
 export type { LinkCheck } from './check-list.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
+export { cutoverStates } from './cutover-api.ts'
+export type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 export { everythingKept, type LinkEngineEvent, type NumberedEvent } from './event-api.ts'
 export { healthLevels, type MirrorHealth } from './health-api.ts'
 export type { TopicExplanation } from './source-topics-api.ts'
@@ -75,6 +78,8 @@ export interface LinkView {
   /** How long fetches were held back by throttles since the node started, in ms; those of all connections added up. */
   readonly heldBackMs: number
   readonly health: LinkHealthView
+  /** The link's last cutover, if it has had one. */
+  readonly cutover?: CutoverSummary | undefined
   /** The worst of its mirrors that are not stopped. Null if that of a partition that should be fetched is unknown. */
   readonly lagMax: number | null
   readonly lagMsMax: number | null
@@ -321,6 +326,8 @@ export interface LinkEngine {
   listGroupOffsets(link: string): GroupOffsetView[]
   /** Marks SYNCED offsets that this cluster no longer holds as STALE. */
   checkGroupOffsets(link: string): Promise<void>
+  /** The synced groups of the link's last cutover, as this cluster has them now. */
+  listCutoverGroups(link: string): Promise<CutoverGroupView[]>
   /** Lets the link overwrite what the group has here. Resolves to the number of offsets. */
   adoptGroup(link: string, group: string): Promise<number>
   /** In the order of their resources. */

@@ -121,6 +121,13 @@ export const linkErrors = {
       `Cluster link '${d.link}' still has ${d.topics.length} mirror topic(s) that are not stopped: ${listed(d.topics)}.`,
     hint: () => 'Fail over these topics first, or as part of the deletion (force=true).',
   },
+  LINK_HAS_WRITE_BLOCK: {
+    ...invalid,
+    message: (d: { link: string; state: string }) =>
+      `The cutover of link '${d.link}' is ${d.state}. Deleting the link now would leave its write block at the source.`,
+    hint: () =>
+      'Wait until it ends, or roll it back with lockstep cutover --abort. If the source is lost, fail over its topics, then delete the link with force=true.',
+  },
   LINK_BEING_DELETED: {
     ...invalid,
     message: (d: { link: string }) => `Cluster link '${d.link}' is being deleted.`,

@@ -1,4 +1,5 @@
 /** What happens to links and mirrors, as it happens, for whoever listens; part of the engine's API, sent on by REST. */
+import type { CutoverSummary } from './cutover-status-api.ts'
 import type { HealthLevel } from './health-api.ts'
 import type { LinkState, MirrorStatus, TaskView } from './statuses.ts'
 
@@ -37,6 +38,12 @@ export interface LinkEvent extends Common {
   readonly errorMessage: string | null
 }
 
+/** A cutover began, or changed its state or its write block. */
+interface CutoverEvent extends Common {
+  readonly type: 'cutover'
+  readonly cutover: CutoverSummary
+}
+
 /** A sample; null = not known. */
 export interface LagEvent extends Common {
   readonly type: 'lag'
@@ -53,7 +60,7 @@ export interface LagEvent extends Common {
   }[]
 }
 
-export type LinkEngineEvent = StateEvent | TaskEvent | LinkEvent | LagEvent
+export type LinkEngineEvent = StateEvent | TaskEvent | LinkEvent | CutoverEvent | LagEvent
 
 /** Samples have no id: they cannot be asked for again, and are of no use later. */
 export interface NumberedEvent {

@@ -1,9 +1,11 @@
 /** The events of an engine: what its records tell, and what a sampler sees between them. Made by the engine. */
 
 import type { EventSubscription, EventsApi, NumberedEvent, StateEvent } from '../api/event-api.ts'
+import type { LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorRecord, StateChange } from '../state/records/mirror-record.ts'
 import type { StateChangeRecord } from '../state/records/record-codec.ts'
 import { recordKinds } from '../state/records/state-key.ts'
+import { cutoverSummary } from './cutover-view.ts'
 import { EventLog } from './event-log.ts'
 import { EventSampler } from './event-sampler.ts'
 import { liveLag, liveOf } from './lag-view.ts'
@@ -49,6 +51,7 @@ export class LinkEvents implements EventsApi {
 
   /** A record is replayed by `apply`: what that changes is told. */
   telling(change: StateChangeRecord, apply: () => void): void {
+    if (this.#started && change.kind === 'link') this.#reportCutover(change.record)
     const mirror = this.#started ? mirrorOf(change) : undefined
     const { desired, clock } = this.#context
     const current = () => mirror && desired.mirror(mirror.linkId, mirror.mirrorTopic)
@@ -61,6 +64,17 @@ export class LinkEvents implements EventsApi {
       this.#log.add(event)
       this.#sampler.statusTold(linkName, event.mirrorTopicName, event.status)
     }
+  }
+
+  /** Called before `link` is applied. The sampler would miss the states that last less than a second. */
+  #reportCutover({ linkId, name: linkName, cutover: record }: LinkRecord): void {
+    if (!record) return
+    const timeMs = this.#context.clock.nowMs()
+    const previous = this.#context.desired.link(linkId)?.cutover
+    const cutover = cutoverSummary(record, timeMs)
+    if (previous?.startTimeMs === record.startTimeMs && cutoverSummary(previous, timeMs).message === cutover.message)
+      return
+    this.#log.add({ type: 'cutover', timeMs, linkName, cutover })
   }
 }
 

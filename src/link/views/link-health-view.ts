@@ -14,6 +14,8 @@ const MIRRORS_MAX = 5
 
 export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'tasks'> {
   readonly staleReason: string | undefined
+  /** Describes the cutover that is in progress. */
+  readonly cutover: string | undefined
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -28,6 +30,7 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
     mirrors: [],
   })
   if (own) found.set(own[0], empty(...own))
+  if (link.cutover !== undefined) found.set('CUTOVER_IN_PROGRESS', empty('CUTOVER_IN_PROGRESS', link.cutover))
   for (const { mirrorTopicName: topic, health } of link.mirrors)
     for (const { code, message } of health.reasons) {
       const reason = found.get(code) ?? empty(code, message)

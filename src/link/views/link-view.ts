@@ -4,6 +4,7 @@ import type { LinkState, LinkView } from '../api/engine-api.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
+import { cutoverSummary, runningCutoverText } from './cutover-view.ts'
 import { linkHealthView } from './link-health-view.ts'
 import { categoryCounts, linkFigures, type ViewParts } from './mirror-view.ts'
 
@@ -36,7 +37,8 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     remoteClusterId: link.mode === 'BIDIRECTIONAL' ? (link.remoteClusterId ?? null) : null,
     topicNames: mirrors.map(mirror => mirror.mirrorTopic).sort(),
     ...state,
-    health: linkHealthView({ ...state, tasks, staleReason, mirrors: shown }),
+    health: linkHealthView({ ...state, tasks, staleReason, mirrors: shown, cutover: runningCutoverText(link.cutover) }),
+    ...(link.cutover && { cutover: cutoverSummary(link.cutover, context.clock.nowMs()) }),
     heldBackMs: context.runtime(link.linkId)?.heldBackMs ?? 0,
     ...figures,
     strandedMirrors: mirrors.filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records).length,

@@ -15,6 +15,7 @@ import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { verbsOf } from '../state/transition.ts'
 import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
+import { runningCutoverText } from './cutover-view.ts'
 import { type HealthParts, healthOf, pendingReason } from './health-facts.ts'
 import {
   isFollowing,
@@ -97,11 +98,15 @@ export function shownMirror(
   }
 }
 
-/** Adds the mirror's health to the row of a dry run. */
+/** Adds the mirror's health, and a cutover that covers it, to the row of a dry run. */
 export function withHealth(context: ViewParts, linkName: string, row: AlterMirrorRow): AlterMirrorRow {
   const link = context.desired.linkByName(linkName)
   const record = link && context.desired.mirror(link.linkId, row.mirrorTopicName)
-  if (record) return { ...row, health: healthOf(context, record, liveOf(context, record)) }
+  if (record) {
+    const cutover = runningCutoverText(link.cutover, row.mirrorTopicName)
+    const health = healthOf(context, record, liveOf(context, record))
+    return { ...row, health, ...(cutover && { warnings: [...(row.warnings ?? []), cutover] }) }
+  }
   // A topic that is to be restored has no health yet.
   const blocker = context.destination.replication?.stateBlocker()
   if (blocker === undefined) return row

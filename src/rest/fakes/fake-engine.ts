@@ -136,6 +136,11 @@ export class FakeEngine implements LinkEngine {
     ]
   }
 
+  async listCutoverGroups(link: string): ReturnType<LinkEngine['listCutoverGroups']> {
+    this.describeLink(link)
+    return [{ group: 'billing', hasResumed: true, hasMembers: true, lag: 3, problem: null }]
+  }
+
   async checkGroupOffsets(link: string): Promise<void> {
     this.describeLink(link)
   }

@@ -7,6 +7,7 @@ import { EventStream, type ServerSentEvent } from '../event-stream.ts'
 import { describeCluster } from '../ports.ts'
 import { ClusterParams, commonErrors, Flag } from '../schemas/envelope.ts'
 import { LinkEngineEvent } from '../schemas/events.ts'
+import { cutoverSummaryData } from './cutover-status.ts'
 
 /** Clients that may listen at the same time. */
 const CLIENTS_MAX = 100
@@ -18,7 +19,7 @@ export function eventRoutes(app: RestApp, context: RestContext): void {
     {
       schema: {
         summary:
-          'Stream mirror states, task errors, link states and lag samples as server-sent events. Last-Event-ID resumes the stream; a "missed" event reports that the id has expired',
+          'Stream mirror states, task errors, link states, cutover states and lag samples as server-sent events. Last-Event-ID resumes the stream; a "missed" event reports that the id has expired',
         tags: ['events'],
         params: ClusterParams,
         querystring: Type.Object({
@@ -112,6 +113,8 @@ function eventData(event: EngineEvent): LinkEngineEvent {
         ...{ type: event.type, time_ms, link_name, link_state: event.state, link_error: event.error },
         link_error_message: event.errorMessage,
       }
+    case 'cutover':
+      return { type: event.type, time_ms, link_name, ...cutoverSummaryData(event.cutover) }
     case 'lag':
       return {
         ...{ type: event.type, time_ms, link_name, max_lag: event.lagMax, max_lag_ms: event.lagMsMax },

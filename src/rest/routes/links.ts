@@ -6,6 +6,7 @@ import { admit, type RestApp, type RestContext, requireReady } from '../context.
 import { alterCluster, describeCluster } from '../ports.ts'
 import { ClusterParams, commonErrors, Flag, LinkParams, listOf } from '../schemas/envelope.ts'
 import { CreateLinkBody, LinkData, LinkDataList, LinkReport } from '../schemas/links.ts'
+import { cutoverSummaryData } from './cutover-status.ts'
 import { lagFieldsOf } from './lag-fields.ts'
 
 const ROOT = '/kafka/v3/clusters/:cluster_id/links'
@@ -166,6 +167,7 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
       mirrors: mirrors.map(mirror => ({ mirror_topic_name: mirror.topic, message: mirror.message })),
     })),
     mirror_health_counts: link.health.mirrorCounts.map(({ level, count }) => ({ health: level, count })),
+    ...(link.cutover && { cutover: cutoverSummaryData(link.cutover) }),
     link_mode: link.mode,
     bootstrap_servers: [...link.bootstrapServers],
     mirror_problems: link.mirrorProblems.map(({ topic, status, reason }) => ({

@@ -3,6 +3,7 @@
  * given back as Last-Event-ID. Comments (`:`) are heartbeats.
  */
 import { type Static, Type } from 'typebox'
+import { cutoverSummaryFields } from './cutover-status.ts'
 import { nullable } from './envelope.ts'
 
 const common = { time_ms: Type.Integer(), link_name: Type.String() }
@@ -41,6 +42,9 @@ const LinkEvent = Type.Object({
   link_error_message: nullable(Type.String()),
 })
 
+/** A cutover began, or changed its state or its write block. */
+const CutoverEvent = Type.Object({ type: Type.Literal('cutover'), ...common, ...cutoverSummaryFields })
+
 /** Lag of one link, sampled; one topic has one row, the largest of its partitions. */
 const LagEvent = Type.Object({
   type: Type.Literal('lag'),
@@ -68,5 +72,5 @@ const MissedEvent = Type.Object({
   message: Type.String(),
 })
 
-export const LinkEngineEvent = Type.Union([StateEvent, TaskEvent, LinkEvent, LagEvent, MissedEvent])
+export const LinkEngineEvent = Type.Union([StateEvent, TaskEvent, LinkEvent, CutoverEvent, LagEvent, MissedEvent])
 export type LinkEngineEvent = Static<typeof LinkEngineEvent>

@@ -1,6 +1,7 @@
 /** Bodies and answers of the link operations. */
 import { type Static, Type } from 'typebox'
 import { ConfigChanges } from './configs.ts'
+import { CutoverSummaryData } from './cutover-status.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { linkHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
@@ -58,6 +59,8 @@ export const LinkData = item('KafkaLinkData', {
   mirror_problems: Type.Optional(
     Type.Array(Type.Object({ mirror_topic_name: Type.String(), mirror_status: Type.String(), reason: Type.String() })),
   ),
+  /** The link's last cutover. Also absent if it has had none. */
+  cutover: Type.Optional(CutoverSummaryData),
   ...linkHealthFields,
   ...lagFields,
 })

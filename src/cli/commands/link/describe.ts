@@ -16,10 +16,11 @@ const STATES: Column<{ link: LinkData; topic: undefined }> = {
 
 export const describeLink: CommandAction = async (context, [name = '']) => {
   const link = await context.admin.describeLink(name)
-  const { catch_up: catchUp } = link
+  const { catch_up: catchUp, cutover } = link
   const columns = [...linkColumns, ...healthColumns(context), STATES]
   if (catchUp)
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
+  if (cutover) columns.push({ heading: 'Cutover', key: 'cutover', value: () => cutover, text: () => cutover.message })
   printOne(context, { link, topic: undefined }, columns)
   warnOfLinkProblems(context, link)
 }

@@ -8,6 +8,7 @@ import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import { Phases } from '../../state/phases.ts'
+import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/records/state-key.ts'
@@ -27,12 +28,14 @@ export async function deleteLink(
 ): Promise<DeleteLinkReport> {
   await context.journal.certain()
   const link = requireLink(context, name)
+  const leftBlock = link.deletingSinceMs === undefined ? checkWriteBlock(context, link, options) : []
   const open = openTopics(context, link)
   if (open.length > 0 && !options.force && link.deletingSinceMs === undefined)
     throw linkError('LINK_HAS_MIRRORS', { link: name, topics: open })
   const kept = context.desired.mirrorsOf(link.linkId).length
   const warnings =
     kept > 0 ? [`The history of ${kept} mirror topic(s) of link '${name}' is deleted. The topics are kept.`] : []
+  warnings.push(...leftBlock)
   const acls = context.desired.ownedAcls(link.linkId).length
   if (acls > 0) warnings.push(`${acls} ACL(s) that the link created are kept and no longer synced.`)
   const stranded = context.desired
@@ -51,6 +54,23 @@ export async function deleteLink(
   await context.reconcile()
   return { failedOver: open, warnings }
 }
+
+/**
+ * Only the link can lift the write block of its unfinished cutover. The exception is a lost source, where the rollback
+ * would never end: once none of the topics is a mirror, the operator can force the deletion, and gets a warning.
+ */
+function checkWriteBlock(context: Context, link: LinkRecord, { force }: { force: boolean }): string[] {
+  const { cutover, linkId } = link
+  if (!cutover?.blocksWrites || !isInProgress(cutover)) return []
+  const open = new Set(openTopics(context, link))
+  const isSourceLost = context.runtime(linkId)?.health.failure !== undefined
+  if (!force || !isSourceLost || cutover.topics.some(({ mirrorTopic }) => open.has(mirrorTopic)))
+    throw linkError('LINK_HAS_WRITE_BLOCK', { link: link.name, state: cutover.state })
+  return [keptBlockWarning(cutover.topics.map(({ sourceTopic }) => sourceTopic))]
+}
+
+const keptBlockWarning = (topics: readonly string[]): string =>
+  `The write block on ${listed(topics)} stays at the source. Without the link, only kafka-acls.sh can remove it.`
 
 async function retentionWarnings(context: Context, link: LinkRecord, topics: readonly string[]): Promise<string[]> {
   await readSourceRetention(context, link, topics)
@@ -105,7 +125,11 @@ function openTopics(context: Context, { linkId }: LinkRecord): string[] {
 async function recordIntent(context: Context, link: LinkRecord): Promise<void> {
   await context.operations.run(linkQueue(link.linkId), async () => {
     const deletingSinceMs = context.clock.nowMs()
-    const updated = await context.linkChanges.update(link.linkId, current => ({ ...current, deletingSinceMs }))
+    const updated = await context.linkChanges.update(link.linkId, current => {
+      // A cutover may have begun during the final offset sync.
+      checkWriteBlock(context, current, { force: true })
+      return { ...current, deletingSinceMs }
+    })
     if (!updated) throw linkError('LINK_NOT_FOUND', { link: link.name })
   })
 }

@@ -1,0 +1,47 @@
+/** The summary of a cutover in links and events, and the route that lists its groups. */
+import type { CutoverSummary } from '../../link/api/engine-api.ts'
+import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
+import { describeCluster } from '../ports.ts'
+import { CutoverGroupDataList, type CutoverSummaryData } from '../schemas/cutover-status.ts'
+import { commonErrors, LinkParams, listOf } from '../schemas/envelope.ts'
+
+export const cutoverSummaryData = (summary: CutoverSummary): CutoverSummaryData => ({
+  state: summary.state,
+  mirror_topic_names: [...summary.topics],
+  start_time_ms: summary.startTimeMs,
+  deadline_ms: summary.deadlineMs,
+  blocked_since_ms: summary.blockedSinceMs,
+  rollback_reason: summary.rollbackReason,
+  message: summary.message,
+})
+
+export function cutoverGroupRoutes(app: RestApp, context: RestContext): void {
+  app.get(
+    '/kafka/v3/clusters/:cluster_id/links/:link_name/cutover/groups',
+    {
+      schema: {
+        summary: 'List the synced groups of the last cutover, whether each has resumed on this cluster, and its lag',
+        tags: ['mirrors'],
+        params: LinkParams,
+        response: { 200: CutoverGroupDataList, ...commonErrors },
+      },
+    },
+    async (request): Promise<CutoverGroupDataList> => {
+      const base = admit(context, request, [describeCluster])
+      requireReady(context)
+      const link = request.params.link_name
+      const self = `${base}/links/${link}/cutover/groups`
+      const data = (await context.engine.listCutoverGroups(link)).map(view => ({
+        kind: 'KafkaCutoverGroup' as const,
+        metadata: { self, resource_name: null },
+        link_name: link,
+        group_id: view.group,
+        resumed: view.hasResumed,
+        has_members: view.hasMembers,
+        lag: view.lag,
+        problem: view.problem,
+      }))
+      return listOf('KafkaCutoverGroupList', self, data)
+    },
+  )
+}
