@@ -9,7 +9,7 @@ type Row = ErrorRow<unknown>
 function adviceOf({ retriable, status }: Row): string {
   if (retriable) return 'Retry the request. If the error persists, check /readyz and the node log.'
   if (status === 401 || status === 403)
-    return 'Unless a row gives another remedy, authenticate as a user with the required permission, or grant it.'
+    return 'Unless a row gives another remedy, authenticate as a user with the required permission, or grant it on exactly the denied resource. With `allow.everyone.if.no.acl.found=true`, a wildcard or prefixed ACL locks out other clients.'
   if (status === 404) return 'Check the name against the list of existing resources.'
   if (status === 409) return 'The current state does not allow the request. Describe the resource to see its state.'
   if (status >= 500) return 'Check the node log.'

@@ -28,7 +28,10 @@ const REFUSALS: ReadonlySet<number> = new Set([
 /** Does the code say that a right is missing? */
 export const isRefusal = (errorCode: number): boolean => REFUSALS.has(errorCode)
 
-/** `the principal of this node lacks CREATE on the topic orders; grant it with kafka-acls …`. */
+/**
+ * `the principal of this node lacks CREATE on the topic orders; grant it with kafka-acls …`. The caller must name exactly
+ * the resource that was denied. On any other, the grant could be a first ACL, which ends allow.everyone.if.no.acl.found.
+ */
 export function missingRight({ operation, resource, name }: NeededRight): string {
   const what = resource === 'CLUSTER' ? 'the cluster' : `the ${resource.toLowerCase().replaceAll('_', ' ')} ${name}`
   const option = `${RESOURCE_OPTIONS[resource]}${resource === 'CLUSTER' ? '' : ` ${name}`}`

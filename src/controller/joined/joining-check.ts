@@ -1,5 +1,6 @@
 /** Whether a cluster, its version and our rights in it allow this node to join, asked without registering anything; `lockstep server --check` tells it. */
 
+import { FIRST_ACL_WARNING } from '../../core/first-acl-warning.ts'
 import { AclOperation, type AclOperationName } from '../../metadata/authorizer.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { missingRight } from '../../metadata/missing-right.ts'
@@ -82,6 +83,7 @@ async function rightsIn(
       ...USEFUL.filter(lacks).map(
         operation => `without ${operation} on the cluster, links need ACLs on the individual topics and groups`,
       ),
+      ...(USEFUL.some(lacks) ? [FIRST_ACL_WARNING] : []),
     ],
   }
 }

@@ -2,9 +2,11 @@
  * Ends transactions of a Kafka cluster that this node has joined, through their coordinators: as Kafka's own `fenceProducers` does, so that
  * their producers learn of it, and the transactions end in all their topics alike. The joined destination owns it.
  */
+
 import { BrokerError } from '../../client/broker-error.ts'
 import { listTransactions } from '../../client/cluster-requests.ts'
 import { type Connections, perBroker } from '../../client/shared-requests.ts'
+import { FIRST_ACL_WARNING } from '../../core/first-acl-warning.ts'
 import type { AbortedTransactions } from '../../link/ports/index.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
@@ -96,7 +98,7 @@ export class TransactionAborts {
     const [told] = await this.#described(broker.id, probeId)
     if (told?.errorCode !== ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED) return
     throw new Error(
-      `no coordinator lists the transactions of producers ${unknown.slice(0, 10).join(', ')}: wait until they time out, or grant this node DESCRIBE and WRITE on all transactional ids`,
+      `no coordinator lists the transactions of producers ${unknown.slice(0, 10).join(', ')}: wait until they time out, or grant this node DESCRIBE and WRITE on their transactional ids. ${FIRST_ACL_WARNING}`,
     )
   }
 

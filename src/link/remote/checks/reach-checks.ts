@@ -4,6 +4,7 @@ import type { CheckList, LinkCheckName } from '../../api/check-list.ts'
 import { linkError } from '../../api/errors.ts'
 import type { SourceError, SourceFailure, SourceSurvey, SurveyedAddress } from '../../ports/index.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
+import { grantHint } from '../topics/grant-hint.ts'
 
 /** Which step on the way to an answer a failure belongs to. */
 const steps: readonly LinkCheckName[] = ['DNS', 'TCP', 'TLS', 'LOGIN', 'API_VERSIONS']
@@ -35,7 +36,7 @@ export const hintOf: Readonly<Partial<Record<SourceFailure, string>>> = {
     'Set advertised.listeners on the remote cluster to addresses that this node can resolve and reach.',
   protocol: 'Check that the address is a Kafka listener and that security.protocol matches it.',
   'unsupported-version': 'Sources must run Kafka 2.1 or newer.',
-  authorization: "Grant the missing permissions to the link's principal.",
+  authorization: grantHint('the missing permissions'),
 }
 
 const passedMessages: Partial<Record<LinkCheckName, string>> = {

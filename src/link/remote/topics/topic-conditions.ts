@@ -2,12 +2,14 @@
  * What stands between a source topic and its mirror, one condition at a time. Pure. The creation of mirrors, automatic creation,
  * the list of source topics and explain all ask here, so that none of them knows other rules than the rest.
  */
+
 import type { OperationalError } from '../../../core/errors.ts'
 import { linkError } from '../../api/errors.ts'
 import { decidingFilters, filterText } from '../../config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored, topicNameProblem } from '../../config/topic-rules.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import type { TopicOrigin } from '../status/chain-rules.ts'
+import { grantHint } from './grant-hint.ts'
 import type { AtSource, LinkFacts, NameOwner, TopicFacts } from './topic-facts.ts'
 
 export type ConditionName =
@@ -76,12 +78,11 @@ export function existsAtSource(topic: string, link: string, atSource: AtSource):
       return met(name, `The topic exists at the source, with ${atSource.topic.partitions.length} partition(s).`)
     case 'missing': {
       const refusal = linkError('SOURCE_TOPIC_NOT_FOUND', { topic, link })
-      const hint =
-        'Check the topic name. If the source uses ACLs, grant DESCRIBE, READ and DESCRIBE_CONFIGS on the topic.'
+      const hint = `Check the topic name. ACLs can also hide a topic. ${grantHint('DESCRIBE, READ and DESCRIBE_CONFIGS on it')}`
       return { ...refused(name, 'SOURCE_TOPIC_NOT_FOUND', refusal), hint }
     }
     case 'refused': {
-      const hint = "Grant the link's principal DESCRIBE, READ and DESCRIBE_CONFIGS on the source topic."
+      const hint = grantHint('DESCRIBE, READ and DESCRIBE_CONFIGS on the source topic')
       return unmet(name, 'AUTHORIZATION_ERROR', {
         detail: `The link is not authorized to describe the topic: ${atSource.message}.`,
         hint,
@@ -99,7 +100,7 @@ export function readableAtSource(atSource: AtSource): Condition {
   if (atSource.topic.mayRead === undefined)
     return untold(name, 'UNKNOWN', { detail: 'The source does not report authorized operations (Kafka below 2.3).' })
   if (atSource.topic.mayRead) return met(name, 'The link is authorized to read the topic.')
-  const hint = "Grant the link's principal READ on the source topic."
+  const hint = grantHint('READ on the source topic')
   return unmet(name, 'AUTHORIZATION_ERROR', {
     detail: 'The link is authorized to describe the topic, but not to read it.',
     hint,
@@ -123,7 +124,7 @@ function isOriginal(origin: TopicOrigin): Condition {
     return unmet(name, 'SOURCE_IS_MIRROR', { detail, hint: 'Create the mirror manually.' })
   }
   if (origin.publishesNothing) return met(name, `The source has no known mirrors: ${origin.reason}.`)
-  const hint = "Grant the link's principal READ and DESCRIBE on __lockstep_status at the source."
+  const hint = grantHint('READ and DESCRIBE on __lockstep_status at the source')
   return untold(name, 'SOURCE_STATUS_UNKNOWN', {
     detail: `Could not check whether the source topic is a mirror: ${origin.reason}.`,
     hint,
