@@ -56,3 +56,22 @@ test('acl list shows what a link created, and who could not log in', async () =>
   match(out, /User:app +ALLOW +READ +TOPIC +orders +LITERAL/)
   match(err, /no SCRAM credentials on this cluster: User:app/)
 })
+
+test('acl list shows withheld changes with their commands, and never shows unknown ones as none', async () => {
+  const engine = engineWithLink()
+  const list = (...more: string[]) => lockstep(engine, ['acl', 'list', '--link', 'west', ...more])
+  strictEqual((await list('--withheld')).out, 'No changes are withheld.\n')
+  engine.withheldAclChanges = engine
+    .listOwnedAcls('west')
+    .map(acl => ({ change: 'DELETE', acl, mirrorTopic: 'orders', reason: 'Why.' }))
+  match(
+    (await list()).out,
+    /Not deleted: ALLOW READ for User:app on TOPIC "orders". Why.\n {2}kafka-acls .* --remove .*orders\n/,
+  )
+  const [change] = JSON.parse((await list('--withheld', '-o', 'json')).out)
+  deepStrictEqual([change.change, change.principal, change.mirror_topic_name], ['DELETE', 'User:app', 'orders'])
+  engine.withheldAclChanges = undefined
+  match((await list()).err, /withheld changes are unknown/)
+  const unknown = await list('--withheld', '-o', 'json')
+  deepStrictEqual([unknown.code, unknown.out], [1, ''])
+})

@@ -13,11 +13,12 @@ const CIDR_LEVEL = 32
 const ignoresCidr = (image: MetadataImage): boolean =>
   lockstepNodes(image).length > 0 && (image.features.get('metadata.version') ?? 0) < CIDR_LEVEL
 
-/** What the image has. */
-export const aclsOf = (image: MetadataImage): ClusterAcls => ({
+/** What the image has. `file`: the node's properties. */
+export const aclsOf = (image: MetadataImage, file: ReadonlyMap<string, string>): ClusterAcls => ({
   kind: 'acls',
   acls: [...image.acls.values()].map(({ id: _id, ...acl }) => acl),
   ...(ignoresCidr(image) ? { ignoresCidr: true } : {}),
+  ...(file.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true' ? { allowsIfNoAcl: true } : {}),
 })
 
 /** Those that were refused. */

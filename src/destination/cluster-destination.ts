@@ -223,7 +223,7 @@ export abstract class ClusterDestination implements Destination, ImageSubscriber
   abstract commitGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit>
 
   acls(): ClusterAcls {
-    return this.#o.hasAuthorizer ? aclsOf(this.#o.controller.image) : { kind: 'security-disabled' }
+    return this.#o.hasAuthorizer ? aclsOf(this.#o.controller.image, this.#o.file) : { kind: 'security-disabled' }
   }
 
   createAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]> {

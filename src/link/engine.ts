@@ -51,7 +51,7 @@ import { MirrorChanges, type MirrorId } from './state/mirror-changes.ts'
 import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
 import { decodeStateRecord } from './state/records/record-codec.ts'
 import { StateJournal } from './state/state-journal.ts'
-import { ownedAclViews } from './views/acl-view.ts'
+import { ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
 import { groupOffsetViews } from './views/group-view.ts'
 import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
@@ -286,6 +286,10 @@ export class Engine implements api.LinkEngine {
 
   listOwnedAcls(link: string): api.OwnedAclView[] {
     return ownedAclViews(this.#readable(), link)
+  }
+
+  listWithheldAclChanges(link: string): api.WithheldAclChangeView[] | undefined {
+    return withheldAclChangeViews(this.#readable(), link)
   }
 
   runTask(link: string, name: string): void {

@@ -6,7 +6,7 @@ import { aclText } from '../../src/link/ports/acl-names.ts'
 import type { DesiredState } from '../../src/link/state/desired-state.ts'
 import type { LinkRecord } from '../../src/link/state/records/link-record.ts'
 import type { MirrorRecord } from '../../src/link/state/records/mirror-record.ts'
-import { excludedTopic } from './link-names.ts'
+import { excludedTopic, linkOf } from './link-names.ts'
 import { excludedGroup } from './simulated-cluster.ts'
 import { sourceDefaults } from './simulated-source.ts'
 import { unitMembers } from './unit-members.ts'
@@ -42,11 +42,21 @@ function* aclProblems(world: World, state: DesiredState, { name, linkId, remoteC
     if (!world.cluster.hasAcl(acl))
       yield `the ACL of ${acl.principal} is missing, which link ${name} should have created`
   const owned = state.ownedAcls(linkId)
-  for (const acl of owned) if (!wanted.has(aclText(acl))) yield `link ${name} still owns an ACL of ${acl.principal}`
+  // An ALLOW that the source has dropped stays for the clients of a stopped mirror.
+  for (const acl of owned)
+    if (!wanted.has(aclText(acl)) && !(world.cluster.hasAcl(acl) && hasStopped(world, state, acl.resourceName, name)))
+      yield `link ${name} still owns an ACL of ${acl.principal}`
   const isOwned = new Set(owned.map(aclText))
   for (const acl of selected)
     if (!isOwned.has(aclText(acl)) && !world.cluster.isForeignAcl(acl))
       yield `nobody would delete the ACL of ${acl.principal}, which link ${name} created`
+}
+
+function hasStopped(world: World, state: DesiredState, topic: string, link: string): boolean {
+  const topicId = world.cluster.topicNamed(topic)?.topicId
+  if (topicId === undefined || linkOf(topic) !== link) return false
+  const records = [...state.mirrorsOfTopic(topicId)]
+  return records.every(record => record.state === 'STOPPED' || record.state === 'PENDING_STOPPED')
 }
 
 /** What a filter includes is a mirror, or its name is another topic's. */

@@ -32,8 +32,8 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
   },
   {
     path: 'acl list',
-    text: 'list the ACLs that a link has synced from the source',
-    options: [link('the link')],
+    text: 'list the ACLs that a link has synced, and the changes that it withholds',
+    options: [link('the link'), { flags: '--withheld', text: 'list only the changes withheld for stopped mirrors' }],
     load: async () => (await import('../commands/acl/list.ts')).listAcls,
   },
 ]

@@ -277,6 +277,15 @@ export interface OwnedAclView {
   readonly hasLogin: boolean | null
 }
 
+/** A change at the source that ACL sync has not applied, for the sake of a stopped mirror. */
+export interface WithheldAclChangeView {
+  readonly change: 'CREATE' | 'DELETE'
+  readonly acl: Omit<OwnedAclView, 'hasLogin'>
+  /** One of the stopped mirrors that the change affects. */
+  readonly mirrorTopic: string
+  readonly reason: string
+}
+
 /** Every method rejects with OperationalError (core/errors.ts); its row says status and code. */
 export interface LinkEngine {
   readonly verifications: VerificationsApi
@@ -332,6 +341,8 @@ export interface LinkEngine {
   adoptGroup(link: string, group: string): Promise<number>
   /** In the order of their resources. */
   listOwnedAcls(link: string): OwnedAclView[]
+  /** In an order in which they can be applied without widening access. Undefined until the source's ACLs have been read. */
+  listWithheldAclChanges(link: string): WithheldAclChangeView[] | undefined
   /** Runs a sync task once more, now. */
   runTask(link: string, task: string): void
   /** Incidents on this node since it started, by kind; kinds without any are there with 0. */

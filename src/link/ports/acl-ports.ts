@@ -22,6 +22,8 @@ export type ClusterAcls =
       readonly acls: readonly AclBinding[]
       /** Set for a destination whose Kafka brokers do not enforce CIDR hosts. Before 4.4, they store and ignore them. */
       readonly ignoresCidr?: true
+      /** Set for a destination with allow.everyone.if.no.acl.found=true. A source does not report that property. */
+      readonly allowsIfNoAcl?: true
     }
   | { readonly kind: 'security-disabled' }
 

@@ -17,6 +17,7 @@ import type { LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { SyncWrites } from '../state/sync-writes.ts'
+import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import type { SyncTask } from '../tasks/sync-task.ts'
@@ -48,6 +49,7 @@ export class LinkRuntime {
   /** By topic id, why the last attempt to complete a promote or failover failed. */
   readonly stopBlockers = new Map<Uuid, string>()
   readonly autoCreation = new AutoCreation()
+  readonly withheldAclChanges: WithheldChanges = { latest: undefined }
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel
   readonly stranded: StrandedRecords
@@ -167,6 +169,7 @@ export class LinkRuntime {
     if (isCoordinator && !this.#coordinated) for (const task of this.#tasks) task.start()
     // Another node syncs the groups now, so these rows would be outdated when this node coordinates again.
     if (!isCoordinator) this.groupStates.keepOnly(() => false)
+    if (!isCoordinator) this.withheldAclChanges.latest = undefined
     this.#coordinated = isCoordinator
   }
 
@@ -224,6 +227,7 @@ export class LinkRuntime {
       autoCreation: this.autoCreation,
       activity: this.activity,
       stranded: this.stranded,
+      withheldAclChanges: this.withheldAclChanges,
       writes: this.#writes,
       get configs() {
         return runtime.#configs

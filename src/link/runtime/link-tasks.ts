@@ -18,6 +18,7 @@ import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { SyncWrites } from '../state/sync-writes.ts'
 import { AclRefusals } from '../tasks/acls/acl-refusals.ts'
 import { isRefusal, syncAcls } from '../tasks/acls/acl-sync.ts'
+import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { upkeepPeriodMs } from '../tasks/groups/group-offsets-upkeep.ts'
@@ -54,6 +55,7 @@ export interface TaskedLink {
   readonly autoCreation: AutoCreation
   readonly activity: SourceActivity
   readonly stranded: StrandedRecords
+  readonly withheldAclChanges: WithheldChanges
   readonly writes: SyncWrites
   mirror(mirrorTopic: string): MirrorTopic | undefined
   task(name: string): SyncTask | undefined
@@ -221,8 +223,8 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const view = await link.status.recent()
     if (isOutage(view) && view.contents === undefined) throw view.error
     const isMirrorAtSource = (topic: string) => isMirrorName(view, topic)
-    const { linkId, source } = link
-    return await syncAcls({ ...parts, linkId, source, filters, refusals, isMirrorAtSource, signal })
+    const { linkId, source, withheldAclChanges: withheldChanges } = link
+    return await syncAcls({ ...parts, linkId, source, filters, refusals, withheldChanges, isMirrorAtSource, signal })
   }
 }
 

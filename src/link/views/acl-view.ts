@@ -1,9 +1,10 @@
-/** ACLs that a link created as REST shows them; called by the engine. */
+/** ACLs that a link created, and the changes that it withholds, as REST shows them; called by the engine. */
 
-import type { OwnedAclView } from '../api/engine-api.ts'
-import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes } from '../ports/acl-names.ts'
+import type { OwnedAclView, WithheldAclChangeView } from '../api/engine-api.ts'
+import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes, aclText } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
+import { stoppedMirrors } from '../tasks/acls/stopped-mirrors.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination'>
 
@@ -16,9 +17,30 @@ export function ownedAclViews(context: Context, link: string): OwnedAclView[] {
   return rows.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
 }
 
+/** Undefined if the changes are unknown. Throws LINK_NOT_FOUND. */
+export function withheldAclChangeViews(
+  context: Context & Pick<OperationContext, 'runtime'>,
+  link: string,
+): WithheldAclChangeView[] | undefined {
+  const { linkId, mode } = requireLink(context, link)
+  const runtime = context.runtime(linkId)
+  const here = context.destination.acls()
+  if (mode === 'SOURCE' || here.kind !== 'acls' || runtime?.configs.must('acl.sync.enable') === false) return []
+  if (stoppedMirrors(context, linkId).length === 0) return []
+  const present = new Set(here.acls.map(aclText))
+  // A change that the operator has applied leaves the list at once, even if the source cannot be read.
+  return runtime?.withheldAclChanges.latest
+    ?.filter(({ change, acl }) => present.has(aclText(acl)) === (change === 'DELETE'))
+    .map(({ change, acl, topic, reason }) => ({ change, acl: wordsOf(acl), mirrorTopic: topic, reason }))
+}
+
 function viewOf({ destination }: Context, acl: AclBinding): OwnedAclView {
-  const word = (words: Readonly<Record<number, string>>, number: number) => words[number] ?? String(number)
   const user = /^User:(.+)$/.exec(acl.principal)?.[1]
+  return { ...wordsOf(acl), hasLogin: user === undefined || user === '*' ? null : destination.hasLogin(user) }
+}
+
+function wordsOf(acl: AclBinding): WithheldAclChangeView['acl'] {
+  const word = (words: Readonly<Record<number, string>>, number: number) => words[number] ?? String(number)
   return {
     resourceType: word(aclResourceTypes, acl.resourceType),
     resourceName: acl.resourceName,
@@ -27,6 +49,5 @@ function viewOf({ destination }: Context, acl: AclBinding): OwnedAclView {
     host: acl.host,
     operation: word(aclOperations, acl.operation),
     permission: word(aclPermissionTypes, acl.permissionType),
-    hasLogin: user === undefined || user === '*' ? null : destination.hasLogin(user),
   }
 }

@@ -8,6 +8,7 @@ import { type GridColumn, type GridOrder, inOrder } from '../parts/grid-column.t
 import { useLoaded } from '../parts/loaded.ts'
 import { Failure, Nothing } from '../parts/notice.tsx'
 import { statusWords } from '../text/figures.ts'
+import { WithheldAclChanges } from './withheld-acl-changes.tsx'
 
 const COLUMNS: readonly GridColumn<LinkAclData>[] = [
   {
@@ -43,6 +44,7 @@ export function LinkAcls({ link }: { readonly link: string }) {
   return (
     <section class="stack tight" aria-label="ACLs">
       <Failure error={loaded.error.value} />
+      <WithheldAclChanges link={link} changes={loaded.value.value?.withheld_changes} />
       <Grid
         label={`ACLs of ${link}`}
         rows={rows.value}

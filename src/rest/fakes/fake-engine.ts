@@ -16,6 +16,7 @@ import type {
   MirrorVerb,
   MirrorView,
   OwnedAclView,
+  WithheldAclChangeView,
 } from '../../link/api/engine-api.ts'
 import { EventLog } from '../../link/views/event-log.ts'
 import type { RestContext } from '../context.ts'
@@ -159,6 +160,12 @@ export class FakeEngine implements LinkEngine {
     this.describeLink(link)
     const resource = { resourceType: 'TOPIC', resourceName: 'orders', patternType: 'LITERAL' }
     return [{ ...resource, principal: 'User:app', host: '*', operation: 'READ', permission: 'ALLOW', hasLogin: false }]
+  }
+
+  withheldAclChanges: WithheldAclChangeView[] | undefined = []
+
+  listWithheldAclChanges(): WithheldAclChangeView[] | undefined {
+    return this.withheldAclChanges
   }
 
   runTask(link: string, task: string): void {

@@ -1,4 +1,5 @@
 /** The ACLs that a link created (our own addition). */
+import { aclCommand } from '../acl-command.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { describeCluster } from '../ports.ts'
 import { aclFields, LinkAclDataList } from '../schemas/acls.ts'
@@ -9,7 +10,7 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
     '/kafka/v3/clusters/:cluster_id/links/:link_name/acls',
     {
       schema: {
-        summary: 'List the ACLs that the link created and keeps in sync',
+        summary: 'List the ACLs that the link created, and the changes that it withholds for stopped mirrors',
         tags: ['links'],
         params: LinkParams,
         response: { 200: LinkAclDataList, ...commonErrors },
@@ -27,7 +28,17 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
         ...aclFields(acl),
         has_login: acl.hasLogin,
       }))
-      return listOf('KafkaLinkAclDataList', self, data) satisfies LinkAclDataList
+      const withheld = context.engine.listWithheldAclChanges(link)?.map(view => ({
+        change: view.change,
+        ...aclFields(view.acl),
+        mirror_topic_name: view.mirrorTopic,
+        reason: view.reason,
+        command: aclCommand(view),
+      }))
+      return {
+        ...listOf('KafkaLinkAclDataList', self, data),
+        withheld_changes: withheld ?? null,
+      } satisfies LinkAclDataList
     },
   )
 }

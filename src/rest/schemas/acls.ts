@@ -32,7 +32,22 @@ export const LinkAclData = item('KafkaLinkAclData', {
 })
 export type LinkAclData = Static<typeof LinkAclData>
 
-export const LinkAclDataList = list('KafkaLinkAclDataList', LinkAclData)
+const WithheldAclChange = Type.Object({
+  change: Type.Union([Type.Literal('CREATE'), Type.Literal('DELETE')]),
+  ...entry,
+  /** One of the stopped mirrors that the change affects. */
+  mirror_topic_name: Type.String(),
+  reason: Type.String(),
+  /** The kafka-acls command that applies the change to this cluster. */
+  command: Type.String(),
+})
+export type WithheldAclChange = Static<typeof WithheldAclChange>
+
+export const LinkAclDataList = Type.Object({
+  ...list('KafkaLinkAclDataList', LinkAclData).properties,
+  /** Null until the link coordinator has read the source's ACLs. Absent in the response of an older node. */
+  withheld_changes: Type.Optional(nullable(Type.Array(WithheldAclChange))),
+})
 export type LinkAclDataList = Static<typeof LinkAclDataList>
 
 export const AclData = item('KafkaAcl', { cluster_id: Type.String(), ...entry })

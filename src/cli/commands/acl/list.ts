@@ -1,9 +1,10 @@
 /** `lockstep acl list` */
 
 import { linkPath } from '../../../admin/resource-paths.ts'
-import type { LinkAclData, LinkAclDataList } from '../../../rest/schemas/acls.ts'
+import type { LinkAclData, LinkAclDataList, WithheldAclChange } from '../../../rest/schemas/acls.ts'
 import type { CommandAction } from '../../command-row.ts'
-import { type Column, printRows } from '../../output.ts'
+import type { CommandContext } from '../../context.ts'
+import { type Column, plain, printData, printRows, printText, printWarnings } from '../../output.ts'
 
 const COLUMNS: readonly Column<LinkAclData>[] = [
   { heading: 'Principal', key: 'principal', value: row => row.principal },
@@ -15,10 +16,42 @@ const COLUMNS: readonly Column<LinkAclData>[] = [
   { heading: 'Host', key: 'host', value: row => row.host },
 ]
 
-export const listAcls: CommandAction<{ link: string }> = async (context, _args, { link }) => {
-  const { data } = await context.rest.get<LinkAclDataList>(`${linkPath(link)}/acls`)
+const UNKNOWN =
+  "the withheld changes are unknown until the link has read the source's ACLs; see lockstep link task list"
+
+export const listAcls: CommandAction<{ link: string; withheld?: boolean }> = async (context, _args, options) => {
+  const { data, withheld_changes: changes } = await context.rest.get<LinkAclDataList>(`${linkPath(options.link)}/acls`)
+  if (options.withheld) {
+    if (!changes) throw new Error(changes === null ? UNKNOWN : 'this node does not withhold ACL changes; upgrade it')
+    return context.format === 'human' ? printWithheld(context, changes) : printData(context, changes)
+  }
   printRows(context, data, { columns: COLUMNS, empty: 'No ACLs.' })
+  if (context.format !== 'human') return
+  if (changes?.length) {
+    context.terminal.out('\n')
+    printWithheld(context, changes)
+  }
+  if (changes === null) printWarnings(context, [UNKNOWN])
   const strangers = [...new Set(data.filter(row => row.has_login === false).map(row => row.principal))]
-  if (context.format === 'human' && strangers.length > 0)
+  if (strangers.length > 0)
     context.terminal.err(`These principals have no SCRAM credentials on this cluster: ${strangers.join(', ')}\n`)
+}
+
+function printWithheld({ terminal }: CommandContext, changes: readonly WithheldAclChange[]): void {
+  if (changes.length === 0) return printText(terminal, 'No changes are withheld.')
+  printText(
+    terminal,
+    `The link withholds ${changes.length} change(s) of the source. If one is meant for this cluster too, run its command.`,
+  )
+  for (const row of changes) {
+    const verb = row.change === 'CREATE' ? 'Not created' : 'Not deleted'
+    const resource = `${row.pattern_type === 'PREFIXED' ? 'prefixed ' : ''}${row.resource_type} "${row.resource_name}"`
+    terminal.out('\n')
+    printText(
+      terminal,
+      plain(`${verb}: ${row.permission} ${row.operation} for ${row.principal} on ${resource}. ${row.reason}`),
+    )
+    // A command is never wrapped, so that it can be copied.
+    terminal.out(`  ${plain(row.command)}\n`)
+  }
 }

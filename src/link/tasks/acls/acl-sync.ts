@@ -11,7 +11,10 @@ import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { withoutFenceAcls } from './fence-acls.ts'
+import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
+import { stoppedMirrors } from './stopped-mirrors.ts'
 import { formatAcl, isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
+import { type WithheldChange, type WithheldChanges, withheldCreations, withheldDeletions } from './withheld-changes.ts'
 import { withoutWriteBlocks } from './write-block-acls.ts'
 
 export interface AclSyncParts extends Pick<EngineParts, 'destination' | 'desired' | 'linkChanges' | 'logger'> {
@@ -22,6 +25,7 @@ export interface AclSyncParts extends Pick<EngineParts, 'destination' | 'desired
   readonly isMirrorAtSource: (topic: string) => boolean
   /** Kept from round to round. */
   readonly refusals: AclRefusals
+  readonly withheldChanges: WithheldChanges
   readonly signal: AbortSignal
 }
 
@@ -36,8 +40,14 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const here = destination.acls()
   if (here.kind === 'security-disabled') return [disabled('this cluster has no authorizer (authorizer.class.name)')]
   const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls), parts.isMirrorAtSource)
-  const present = new Set(here.acls.map(aclText))
-  return await reconcile(parts, { atSource, present, isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host) })
+  return await reconcile(parts, {
+    atSource,
+    present: new Set(here.acls.map(aclText)),
+    isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
+    allowsIfNoAcl: here.allowsIfNoAcl === true,
+    // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
+    access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
+  })
 }
 
 interface Comparison {
@@ -46,22 +56,78 @@ interface Comparison {
   readonly present: ReadonlySet<string>
   /** True if this cluster would not enforce the entry. */
   readonly isIgnored: (acl: AclBinding) => boolean
+  readonly allowsIfNoAcl: boolean
+  readonly access: StoppedMirrorAccess
 }
 
 /** A DENY is created before the ALLOW entries that it limits and deleted after them, so no step widens access. */
-async function reconcile(parts: AclSyncParts, { atSource, present, isIgnored }: Comparison): Promise<TaskError[]> {
-  const selected = atSource.filter(acl => isAclSelected(parts.filters, acl))
+async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<TaskError[]> {
+  const { atSource, present, isIgnored, access } = comparison
+  const wanted = atSource.filter(acl => isAclSelected(parts.filters, acl))
+  const absent = wanted.filter(acl => !present.has(aclText(acl)))
+  const creations = withheldCreations(access, absent)
+  const selected = except(wanted, creations)
   const ignored = selected.filter(isIgnored)
   const supported = selected.filter(acl => !isIgnored(acl))
   const refusedDenies = await createMissing(parts, supported.filter(isDeny), present)
 
   const unenforced = [...ignored.filter(isDeny), ...refusedDenies]
   const withheld = new Set(selected.filter(acl => unenforced.some(deny => limits(deny, acl))))
-  const placeholders = [...ignored, ...withheld].map(placeholderOf)
+  const placeholders = [...ignored, ...withheld].map(placeholderOf).filter(acl => access.closedBy(acl) === undefined)
   const allows = supported.filter(acl => !isDeny(acl) && !withheld.has(acl))
   const refusedOthers = await createMissing(parts, [...placeholders, ...allows], present)
 
-  const surplus = gone(parts, [...atSource.filter(acl => !withheld.has(acl)), ...placeholders])
+  const keep = [...except(atSource, creations).filter(acl => !withheld.has(acl)), ...placeholders]
+  const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
+  const refusedSubstitutes = await createMissing(parts, substitutes, present)
+  await deleteSurplus(parts, surplus)
+  reportWithheld(parts, [...creations, ...deletions])
+
+  const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]
+  parts.refusals.keep([...missing, ...surplus])
+  return [
+    ...wanted.filter(isIgnored).map(ignoredError),
+    ...missing.flatMap(acl => refused(parts, acl, refusalCode)),
+    ...except([...withheld], deletions).map(withheldError),
+    ...surplus.flatMap(acl => refused(parts, acl, 'INTERNAL_ERROR')),
+  ]
+}
+
+/** The entries that none of the changes is about. */
+const except = (acls: readonly AclBinding[], changes: readonly WithheldChange[]): AclBinding[] =>
+  without(
+    acls,
+    changes.map(({ acl }) => acl),
+  )
+
+function without(acls: readonly AclBinding[], others: readonly AclBinding[]): AclBinding[] {
+  const texts = new Set(others.map(aclText))
+  return acls.filter(acl => !texts.has(aclText(acl)))
+}
+
+interface DeletionPlan {
+  readonly surplus: readonly AclBinding[]
+  readonly deletions: readonly WithheldChange[]
+  /** Placeholders that keep a resource closed which loses its ACLs while the source's new ones are withheld. */
+  readonly substitutes: readonly AclBinding[]
+}
+
+function planDeletions(
+  unwanted: readonly AclBinding[],
+  creations: readonly WithheldChange[],
+  { present, access, allowsIfNoAcl }: Comparison,
+): DeletionPlan {
+  const existing = unwanted.filter(acl => present.has(aclText(acl)))
+  const enforced = existing.filter(acl => !isPlaceholder(acl))
+  const deletions = withheldDeletions(access, enforced, creations)
+  const substitutes = except(existing, deletions)
+    .filter(old => allowsIfNoAcl && creations.some(({ acl }) => sharesResource(acl, old)))
+    .map(placeholderOf)
+    .filter(acl => access.closedBy(acl) === undefined)
+  return { surplus: without(except(unwanted, deletions), substitutes), deletions, substitutes }
+}
+
+async function deleteSurplus(parts: AclSyncParts, surplus: readonly AclBinding[]): Promise<void> {
   const remaining = await applyDue(
     parts,
     surplus.filter(acl => !isDeny(acl)),
@@ -72,15 +138,18 @@ async function reconcile(parts: AclSyncParts, { atSource, present, isIgnored }: 
     surplus.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
     release,
   )
+}
 
-  const missing = [...refusedDenies, ...refusedOthers]
-  parts.refusals.keep([...missing, ...surplus])
-  return [
-    ...ignored.map(ignoredError),
-    ...missing.flatMap(acl => refused(parts, acl, refusalCode)),
-    ...[...withheld].map(withheldError),
-    ...surplus.flatMap(acl => refused(parts, acl, 'INTERNAL_ERROR')),
-  ]
+/** A withheld change is no task error, because revoking access at the old source is a normal step of a migration. */
+function reportWithheld({ withheldChanges, logger }: AclSyncParts, changes: readonly WithheldChange[]): void {
+  const known = new Set(withheldChanges.latest?.map(({ acl }) => aclText(acl)))
+  const added = changes.find(({ acl }) => !known.has(aclText(acl)))
+  withheldChanges.latest = changes
+  if (added)
+    logger.warn('withholding ACL changes that affect stopped mirrors; lockstep acl list shows them', {
+      count: changes.length,
+      first: `${added.change} ${formatAcl(added.acl)}`,
+    })
 }
 
 /** Returns the entries that are still missing. */
@@ -150,13 +219,12 @@ function shared(
  * a topic that synced ACLs now protect.
  */
 function gone({ desired, destination, linkId, filters }: AclSyncParts, keep: readonly AclBinding[]): AclBinding[] {
-  const kept = new Set(keep.map(aclText))
   const anyHost = filters.map(filter => ({ ...filter, host: undefined }))
   const owned = desired.ownedAcls(linkId).filter(acl => isAclSelected(isPlaceholder(acl) ? anyHost : filters, acl))
   const ofFences = (brokerFence(destination)?.obsoleteAllows?.() ?? []).filter(
     allow => !desired.isAclOwnedByAnother(linkId, allow) && owned.some(acl => sharesResource(acl, allow)),
   )
-  return [...owned, ...ofFences].filter(acl => !kept.has(aclText(acl)))
+  return without([...owned, ...ofFences], keep)
 }
 
 const own = ({ linkChanges, linkId }: AclSyncParts, acls: readonly AclBinding[]): Promise<void> =>

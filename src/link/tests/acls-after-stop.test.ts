@@ -1,0 +1,313 @@
+/**
+ * ACL sync copied a revocation at the old source to the promoted topic, and locked out the application that had just
+ * moved there. No change at the source may reduce access to a stopped mirror.
+ */
+import { deepEqual, equal, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { seededRandom } from '../../core/random.ts'
+import type { Engine } from '../engine.ts'
+import { batchAt, EngineWorld, linkRequest, mirrorRequest } from '../fakes/engine-world.ts'
+import type { FakeCluster } from '../fakes/fake-cluster.ts'
+import { ask, mirroredPeers, states } from '../fakes/reversed-peers.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
+import { aclOperations, aclResourceTypes, aclText } from '../ports/acl-names.ts'
+import type { AclBinding } from '../ports/index.ts'
+
+const syncing = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
+const linkOptions = { validateOnly: false, validateLink: true }
+
+const numberOf = (names: Readonly<Record<number, string>>, name: string | undefined): number =>
+  Number(Object.entries(names).find(([, known]) => known === name)?.[0])
+
+/** `ALLOW app WRITE TOPIC ord* [HOST]`, where a star after a name makes it a prefix. */
+function parse(text: string): AclBinding {
+  const [permission, user, operation, type, name = '', host = '*'] = text.split(' ')
+  const isPrefix = name !== '*' && name.endsWith('*')
+  return {
+    resourceType: numberOf(aclResourceTypes, type),
+    resourceName: isPrefix ? name.slice(0, -1) : name,
+    patternType: isPrefix ? 4 : 3,
+    principal: `User:${user}`,
+    host,
+    operation: numberOf(aclOperations, operation),
+    permissionType: permission === 'DENY' ? 2 : 3,
+  }
+}
+
+const aclsOf = ({ acls }: FakeCluster): readonly AclBinding[] => (acls.kind === 'acls' ? acls.acls : [])
+
+function assertAcls({ cluster }: { cluster: FakeCluster }, expected: readonly string[]): void {
+  deepEqual(aclsOf(cluster).map(aclText).sort(), expected.map(parse).map(aclText).sort())
+}
+
+const withheld = (engine: Engine): string[] | undefined =>
+  engine.listWithheldAclChanges('west')?.map(({ change, acl }) => `${change} ${acl.permission} ${acl.resourceName}`)
+
+async function syncFrom(world: EngineWorld, acls: readonly string[]): Promise<void> {
+  world.source.acls = { kind: 'acls', acls: acls.map(parse) }
+  await world.clock.advance(5000)
+  await world.settle()
+}
+
+/** The link mirrors `orders` and `running`, and has synced `acls`. */
+async function mirroring(acls: readonly string[], { isOpen = false } = {}): Promise<EngineWorld> {
+  const world = new EngineWorld()
+  if (isOpen) world.cluster.acls = { kind: 'acls', acls: [], allowsIfNoAcl: true }
+  await world.start()
+  await world.engine.createLink(linkRequest('west', syncing), linkOptions)
+  for (const topic of ['orders', 'running']) {
+    world.source.addTopic(topic, 1).partitions[0]?.append(batchAt(0, 3))
+    await world.engine.createMirror('west', mirrorRequest(topic))
+  }
+  await world.mirrorAll()
+  await syncFrom(world, acls)
+  return world
+}
+
+const orders = { selection: { names: ['orders'] }, validateOnly: false }
+
+async function stopped(acls: readonly string[], options?: { isOpen: boolean }): Promise<EngineWorld> {
+  const world = await mirroring(acls, options)
+  await world.engine.alterMirrors('west', 'failover', orders)
+  equal(world.engine.describeMirror('west', 'orders').status, 'STOPPED')
+  return world
+}
+
+const WRITER = 'ALLOW app WRITE TOPIC orders'
+const BLOCK = 'DENY * WRITE TOPIC orders'
+const ofStopped = [
+  WRITER,
+  'ALLOW prefixed READ TOPIC ord*',
+  'ALLOW wildcard READ TOPIC *',
+  'ALLOW prefixed READ GROUP billing',
+  'ALLOW wildcard READ GROUP *',
+  'ALLOW app WRITE TRANSACTIONAL_ID tx-*',
+  'ALLOW app IDEMPOTENT_WRITE CLUSTER kafka-cluster',
+]
+const ofRunning = [
+  'ALLOW app WRITE TOPIC running',
+  'ALLOW other READ TOPIC orders-*',
+  'ALLOW other READ GROUP *',
+  'ALLOW other WRITE TRANSACTIONAL_ID tx-*',
+  'ALLOW app ALTER CLUSTER kafka-cluster',
+]
+
+test('a removed ALLOW stays if clients of a stopped mirror may need it, also after a restart, and goes otherwise', async () => {
+  const world = await stopped([...ofStopped, ...ofRunning])
+  await syncFrom(world, [])
+  assertAcls(world, ofStopped)
+  await world.start()
+  await syncFrom(world, [])
+  assertAcls(world, ofStopped)
+  equal(withheld(world.engine)?.length, ofStopped.length)
+  equal(world.engine.describeLink('west').tasks.find(({ name }) => name === 'AclSync')?.state, 'ACTIVE')
+  await world.engine.stop()
+})
+
+test('a new DENY is created only if it applies to no client of a stopped mirror, and grants are still synced', async () => {
+  const world = await stopped([WRITER])
+  const harmful = [
+    BLOCK,
+    'DENY app ALL TOPIC *',
+    'DENY app WRITE TOPIC o*',
+    'DENY app READ GROUP g',
+    'DENY * ALL TRANSACTIONAL_ID *',
+  ]
+  const harmless = ['DENY * WRITE TOPIC running', 'DENY other READ GROUP *', 'ALLOW new READ TOPIC orders']
+  await syncFrom(world, [WRITER, ...harmful, ...harmless])
+  assertAcls(world, [WRITER, ...harmless])
+  equal(withheld(world.engine)?.length, harmful.length)
+  await world.engine.stop()
+})
+
+test('a requested promote or cutover already protects the topic, and a rollback ends that', async () => {
+  for (const action of ['promote', 'cutover'] as const) {
+    const world = await mirroring([WRITER])
+    world.source.topics.get('orders')?.partitions[0]?.append(batchAt(3, 1))
+    if (action === 'promote') await world.engine.alterMirrors('west', 'promote', orders)
+    else await world.engine.cutovers.begin('west', { selection: orders.selection })
+    await syncFrom(world, [BLOCK])
+    equal(world.engine.describeMirror('west', 'orders').status, action === 'promote' ? 'PENDING_STOPPED' : 'ACTIVE')
+    assertAcls(world, [WRITER])
+    if (action === 'cutover') {
+      await world.engine.cutovers.abort('west')
+      for (let round = 0; round < 2; round++) await syncFrom(world, [BLOCK])
+      assertAcls(world, [BLOCK])
+      deepEqual(withheld(world.engine), [])
+    }
+    await world.engine.stop()
+  }
+})
+
+test('on a destination that allows everyone, no first ACL closes a stopped mirror, a group or the cluster', async () => {
+  const before = ['ALLOW app READ GROUP team-*']
+  const world = await stopped(before, { isOpen: true })
+  const first = [
+    'ALLOW link READ TOPIC *',
+    'ALLOW link READ TOPIC orders',
+    'ALLOW link DESCRIBE GROUP *',
+    'ALLOW link READ GROUP billing',
+    'ALLOW link WRITE TRANSACTIONAL_ID tx',
+    'ALLOW link ALTER CLUSTER kafka-cluster',
+  ]
+  const harmless = ['ALLOW link READ TOPIC running', 'ALLOW link READ GROUP team-a', 'ALLOW * ALL GROUP public']
+  await syncFrom(world, [...before, ...first, ...harmless])
+  assertAcls(world, [...before, ...harmless])
+  equal(withheld(world.engine)?.length, first.length)
+  await world.engine.stop()
+})
+
+test('a revocation does not open a running mirror whose new ACL is withheld', async () => {
+  const world = await stopped(['ALLOW eve READ TOPIC running'], { isOpen: true })
+  for (let round = 0; round < 2; round++) await syncFrom(world, ['ALLOW app READ TOPIC *'])
+  assertAcls(world, ['ALLOW eve READ TOPIC running 0.0.0.0'])
+  await syncFrom(world, [])
+  assertAcls(world, [])
+  await world.engine.stop()
+})
+
+test('a DENY that the cluster cannot enforce withdraws no ALLOW from a stopped mirror', async () => {
+  const world = await stopped(['ALLOW app READ TOPIC *'])
+  world.cluster.acls = { kind: 'acls', acls: aclsOf(world.cluster), ignoresCidr: true }
+  await syncFrom(world, ['ALLOW app READ TOPIC *', 'DENY app READ TOPIC running 10.0.0.0/8'])
+  deepEqual(withheld(world.engine), ['DELETE ALLOW *'])
+  ok(aclsOf(world.cluster).some(acl => aclText(acl) === aclText(parse('ALLOW app READ TOPIC *'))))
+  await world.engine.stop()
+})
+
+test('a change that the operator applies leaves the list, and the changes that depend on it follow', async () => {
+  const world = await stopped(['ALLOW * READ TOPIC orders', 'DENY guest READ TOPIC orders'])
+  const atSource = [BLOCK, 'ALLOW new ALL TOPIC orders']
+  await syncFrom(world, atSource)
+  deepEqual(withheld(world.engine), [
+    'CREATE DENY orders',
+    'CREATE ALLOW orders',
+    'DELETE ALLOW orders',
+    'DELETE DENY orders',
+  ])
+  world.cluster.changeAcls(acls => [...acls.filter(({ permissionType }) => permissionType === 2), parse(BLOCK)])
+  deepEqual(withheld(world.engine), ['CREATE ALLOW orders', 'DELETE DENY orders'])
+  await syncFrom(world, atSource)
+  assertAcls(world, atSource)
+  deepEqual(withheld(world.engine), [])
+  await world.engine.stop()
+})
+
+test('a synced DENY that the operator deletes from a stopped mirror is not created again', async () => {
+  const world = await stopped([WRITER, BLOCK])
+  world.cluster.changeAcls(() => [parse(WRITER)])
+  await syncFrom(world, [WRITER, BLOCK])
+  assertAcls(world, [WRITER])
+  deepEqual([withheld(world.engine), world.engine.listOwnedAcls('west').length], [['CREATE DENY orders'], 1])
+  await world.engine.stop()
+})
+
+test('the list is unknown, not empty, until the source has been read', async () => {
+  const world = await stopped([WRITER])
+  await syncFrom(world, [])
+  world.source.failure = { failure: 'tcp', message: 'connection refused' }
+  await world.start()
+  equal(withheld(world.engine), undefined)
+  await world.engine.stop()
+})
+
+test('a new link to the same source respects the stopped mirrors of a deleted link', async () => {
+  const world = await stopped([WRITER])
+  await world.engine.deleteLink('west', { force: true, validateOnly: false })
+  world.source.acls = { kind: 'acls', acls: [parse(BLOCK)] }
+  await world.engine.createLink(linkRequest('west', syncing), { ...linkOptions, validateLink: false })
+  await syncFrom(world, [BLOCK])
+  assertAcls(world, [WRITER])
+  await world.engine.stop()
+})
+
+test('a new link coordinator withholds and lists the same changes', async () => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  nodes.source.addTopic('orders', 1).partitions[0]?.append(batchAt(0, 3))
+  nodes.source.acls = { kind: 'acls', acls: [parse(WRITER)] }
+  await nodes.engines[1].createLink(linkRequest('west', syncing), linkOptions)
+  await nodes.engines[1].createMirror('west', mirrorRequest('orders'))
+  await nodes.mirrorAll()
+  await nodes.advance(5000)
+  await nodes.engines[1].alterMirrors('west', 'failover', orders)
+  nodes.source.acls = { kind: 'acls', acls: [parse(BLOCK)] }
+  nodes.changeCoordinator()
+  await nodes.advance(5000)
+  assertAcls(nodes, [WRITER])
+  deepEqual(withheld(nodes.engines[2]), ['CREATE DENY orders', 'DELETE ALLOW orders'])
+  await nodes.stop()
+})
+
+test('a reversed topic is protected until it is a mirror again', async () => {
+  const world = await mirroredPeers()
+  const { east, west } = world
+  east.asSource.acls = { kind: 'acls', acls: [parse(WRITER)] }
+  const changes = Object.entries(syncing).map(([name, value]) => ({ name, operation: 'SET' as const, value }))
+  await west.engine.alterLinkConfigs('twin', changes, { validateOnly: false })
+  await world.pass(6000)
+  await ask(west, 'reverse-and-start-mirror')
+  await world.pass(8000)
+  east.asSource.acls = { kind: 'acls', acls: [] }
+  await world.pass(6000)
+  deepEqual(states(world), ['STOPPED', 'ACTIVE'])
+  assertAcls(west, [WRITER])
+  await ask(east, 'reverse-and-start-mirror')
+  await world.pass(14_000)
+  deepEqual(states(world), ['ACTIVE', 'STOPPED'])
+  assertAcls(west, [])
+  await world.stop()
+})
+
+/** Kafka's rule, for requests in the notation of `parse`. */
+function allows(acls: readonly AclBinding[], request: AclBinding, isOpen: boolean): boolean {
+  const covering = acls.filter(
+    ({ resourceType, resourceName: name, patternType }) =>
+      resourceType === request.resourceType &&
+      (patternType === 4 ? request.resourceName.startsWith(name) : name === '*' || name === request.resourceName),
+  )
+  const matching = covering.filter(
+    ({ principal, operation, host }) =>
+      host === '*' && ['User:*', request.principal].includes(principal) && [2, request.operation].includes(operation),
+  )
+  if (covering.length === 0) return isOpen
+  return matching.length > 0 && matching.every(({ permissionType }) => permissionType === 3)
+}
+
+const combine = (...lists: readonly (readonly string[])[]): string[] =>
+  lists.reduce<string[]>((texts, words) => texts.flatMap(text => words.map(word => `${text} ${word}`.trim())), [''])
+
+test('random changes never reduce access to a stopped mirror, and never grant what neither cluster granted', async () => {
+  const patterns = ['TOPIC orders', 'TOPIC running', 'TOPIC o*', 'TOPIC *', 'GROUP g', 'GROUP g*', 'GROUP *']
+  const entries = combine(['ALLOW', 'ALLOW', 'DENY'], ['a', 'b', '*'], ['READ', 'WRITE', 'ALL'], patterns)
+  const requests = combine(
+    ['ALLOW'],
+    ['a', 'b'],
+    ['READ', 'WRITE'],
+    ['TOPIC orders', 'TOPIC running', 'GROUP g', 'GROUP h'],
+  )
+  for (let seed = 1; seed <= 20; seed++) {
+    const random = seededRandom(seed)
+    const below = (count: number) => Math.floor(random() * count)
+    const some = (count: number) => Array.from({ length: count }, () => entries[below(entries.length)] ?? '')
+    const isOpen = seed % 2 === 0
+    let atSource = [...new Set(some(seed % 4))]
+    const world = await stopped(atSource, { isOpen })
+    const granted = (acls: readonly AclBinding[]) => requests.filter(text => allows(acls, parse(text), isOpen))
+    for (let step = 0; step < 12; step++) {
+      const before = granted(aclsOf(world.cluster))
+      atSource = [...new Set([...atSource.filter(() => below(2) === 0), ...some(below(3))])]
+      await syncFrom(world, atSource)
+      const after = granted(aclsOf(world.cluster))
+      const users = before.filter(text => text.endsWith('orders')).map(text => parse(text).principal)
+      const needed = before.filter(text => !text.endsWith('running') && users.includes(parse(text).principal))
+      const justified = [...before, ...granted(atSource.map(parse))]
+      deepEqual(
+        { lost: needed.filter(text => !after.includes(text)), gained: after.filter(text => !justified.includes(text)) },
+        { lost: [], gained: [] },
+        `seed ${seed}, step ${step}`,
+      )
+    }
+    await world.engine.stop()
+  }
+})

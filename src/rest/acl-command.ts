@@ -1,0 +1,22 @@
+/** Builds the `kafka-acls` command that applies a withheld ACL change by hand. Used by the route of a link's ACLs. */
+import type { WithheldAclChangeView } from '../link/index.ts'
+
+export function aclCommand({ change, acl }: Pick<WithheldAclChangeView, 'change' | 'acl'>): string {
+  const permission = acl.permission.toLowerCase()
+  const resource = `--${acl.resourceType.toLowerCase().replaceAll('_', '-')}`
+  const words = [
+    ...['kafka-acls', '--bootstrap-server', 'DESTINATION:9092'],
+    ...(change === 'CREATE' ? ['--add'] : ['--remove', '--force']),
+    ...[`--${permission}-principal`, acl.principal, `--${permission}-host`, acl.host],
+    ...['--operation', pascalCase(acl.operation)],
+    ...(acl.resourceType === 'CLUSTER' ? [resource] : [resource, acl.resourceName]),
+    ...(acl.patternType === 'PREFIXED' ? ['--resource-pattern-type', 'prefixed'] : []),
+  ]
+  return words.map(shellWord).join(' ')
+}
+
+const pascalCase = (name: string): string =>
+  name.toLowerCase().replace(/(?:^|_)(.)/g, (_, letter: string) => letter.toUpperCase())
+
+/** Principals and group ids come from the source and can contain any character. */
+const shellWord = (word: string): string => (/^[\w:./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)
