@@ -27,6 +27,7 @@ const EVENTS: Record<MirrorTopicEvent, string> = {
   restore: 'the operator truncates the topic to the last common offset and mirrors it again',
   peerReverses: 'the cluster that mirrors this topic starts a reverse',
   peerWithdraws: 'a reverse is cancelled, and the source remains the source',
+  withdraw: 'a cutover is rolled back before its promote is decided',
   delete: 'the topic is deleted',
 }
 

@@ -1,7 +1,8 @@
-/** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets and SCRAM users. */
+/** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets, producers and SCRAM users. */
 
 import type { BrokerClient } from '../client/broker-client.ts'
-import { DEBUGGING_REPLICA, LATEST } from '../client/partition-requests.ts'
+import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../client/partition-requests.ts'
+import { perBroker } from '../client/shared-requests.ts'
 import { type AclBinding, type SourceAdmin, SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'
@@ -11,7 +12,7 @@ import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describ
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import type { ApiTimeout } from './api-timeout.ts'
 import type { BrokerPool } from './broker-pool.ts'
-import { sourceErrorForCode } from './source-error-of.ts'
+import { sourceErrorForCode, sourceErrorOf } from './source-error-of.ts'
 import { metadataOf } from './topic-requests.ts'
 
 const ANY = 1
@@ -30,6 +31,7 @@ export function sourceAdmin(pool: BrokerPool, client: BrokerClient, timeout: Api
     deleteAcls: inPortions(deleteAcls),
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
+    lastTimestamps: (topics, signal) => timeout.run(stop => lastTimestamps(pool, topics, stop), signal),
     scramUsers: signal => timeout.run(stop => scramUsers(pool, stop), signal),
   }
 }
@@ -48,7 +50,13 @@ function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | 
 
 async function createAcls(pool: BrokerPool, acls: readonly AclBinding[], signal: AbortSignal): Promise<void> {
   const creations = acls.map(acl => ({ ...acl, resourcePatternType: acl.patternType }))
-  const { response } = await pool.sendToAny(broker => broker.send(CreateAclsApi, { creations }, { signal }), signal)
+  let attempts = 0
+  const { response } = await pool.sendToAny(broker => {
+    attempts++
+    return broker.send(CreateAclsApi, { creations }, { signal })
+  }, signal)
+  // The caller must know that the first broker may still create the ACLs, even after they have been deleted.
+  if (attempts > 1) throw new SourceError('retriable', 'creating ACLs: a source broker did not respond')
   for (const result of response.results) checkAclChange(result, 'creating ACLs')
 }
 
@@ -126,6 +134,30 @@ async function logEndOffsets(
   })
   await Promise.all(lookups)
   return ends
+}
+
+async function lastTimestamps(
+  pool: BrokerPool,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<Map<bigint, number>> {
+  const describe = perBroker({ to: id => pool.sharedTo(id, signal) }, describeProducers)
+  const { topics } = await metadataOf(pool, names, { signal })
+  const timestamps = new Map<bigint, number>()
+  const lookups = [...topics].flatMap(([topic, found]) =>
+    (found.kind === 'present' ? found.topic.partitions : []).map(async ({ partition, leader }) => {
+      for (const { producerId, lastTimestamp } of await describe(leader, { topic, partition }, signal))
+        timestamps.set(producerId, Math.max(Number(lastTimestamp), timestamps.get(producerId) ?? -1))
+    }),
+  )
+  try {
+    await Promise.all(lookups)
+  } catch (error) {
+    const { failure } = sourceErrorOf(error)
+    if (failure === 'unsupported-version' || failure === 'authorization') return new Map()
+    throw error
+  }
+  return timestamps
 }
 
 async function scramUsers(pool: BrokerPool, signal: AbortSignal): Promise<string[]> {

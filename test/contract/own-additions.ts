@@ -104,6 +104,8 @@ export const cutover = item('KafkaCutover', {
   topics: many(fields({ mirror_topic_name: filled, end_offsets: many(whole) })),
 })
 
+export const unblocked = item('KafkaCutoverUnblock', { unblocked_topics: many(filled), blocked_topics: many(filled) })
+
 export const secretKeyReset = fields({
   key_id: text,
   unreadable_secrets: many(fields({ link_name: text, name: text })),

@@ -5,6 +5,8 @@ const completed = {
   link_name: 'west',
   state: 'COMPLETED',
   blocks_writes: true,
+  write_block: 'CONFIRMED',
+  blocked_topics: ['orders'],
   time_without_writers_ms: 3200,
   stranded_records: 0,
   warnings: [],
@@ -22,5 +24,11 @@ export const FIXED_CUTOVER: Readonly<Record<string, unknown>> = {
     ],
   },
   'POST /links/west/cutover': completed,
+  'POST /links/west/cutover:unblock': {
+    link_name: 'west',
+    unblocked_topics: ['orders'],
+    denied_topics: [],
+    blocked_topics: ['payments'],
+  },
   'DELETE /links/west/cutover': completed,
 }

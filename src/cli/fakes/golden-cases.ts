@@ -60,6 +60,7 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
   ],
   cutover: [
     ...asking('cutover --link west --block-writes'),
+    ...asking('cutover --link west --unblock'),
     ...read(
       'cutover --link west --dry-run',
       'cutover --link west --abort',

@@ -19,9 +19,16 @@ export const CUTOVER_COMMAND: CommandRow = {
       text: "the source's allow.everyone.if.no.acl.found; required to block a topic that has no ACL",
       completes: ['true', 'false'],
     },
-    { flags: '--quiet-period <time>', text: 'time without writes and commits (default: 1s if blocked, otherwise 10s)' },
-    { flags: '--timeout <time>', text: 'roll back if the promote has not begun by then (default: 2m)' },
+    {
+      flags: '--quiet-period <time>',
+      text: 'time without writes and commits (default: 10s, or from 1s if the block stops steady producers)',
+    },
+    { flags: '--timeout <time>', text: 'roll back if the promote is not decided by then (default: 2m)' },
     { flags: '--abort', text: "roll back the link's cutover and lift the write block" },
+    {
+      flags: '--unblock',
+      text: 'lift the write block of the named topics, or of the last cutover, after it has ended',
+    },
     FORCE,
   ],
   examples: ['cutover --link west --dry-run -o json', 'cutover --link west --block-writes'],

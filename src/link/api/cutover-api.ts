@@ -20,13 +20,43 @@ export interface CutoverTopic {
   readonly createsAllow: boolean
 }
 
+/** A topic whose DENY is at the source, or was until something else deleted it. */
+export interface SourceBlock extends CutoverTopic {
+  readonly isMissing: boolean
+}
+
+export type WriteBlockState =
+  /** The cutover sets no block. */
+  | 'NONE'
+  | 'PENDING'
+  /** Every source broker has the DENY, but there is no evidence that it binds the producers. */
+  | 'UNCONFIRMED'
+  /** Producers wrote steadily until the block, and stopped with it. */
+  | 'CONFIRMED'
+  /** Records were stranded despite the DENY. */
+  | 'BYPASSED'
+  /** Something else deleted the DENY of at least one topic. */
+  | 'MISSING'
+  /** The source could not be checked. */
+  | 'UNKNOWN'
+  | 'LIFTING'
+  | 'LIFTED'
+
 export interface CutoverRecord {
   readonly state: CutoverState
   /** Null if the topics were selected by name. */
   readonly pattern: string | null
   readonly topics: readonly CutoverTopic[]
   readonly blocksWrites: boolean
+  /** The blocks that are not lifted, including those of the link's earlier cutovers. */
+  readonly blocks: readonly SourceBlock[]
+  /** Producers wrote so steadily before the block that a quiet period shows it to bind them. */
+  readonly hadSteadyWriters: boolean
+  /** Until then, a CreateAcls request that had no response may still take effect. Otherwise -1. */
+  readonly lateAclsUntilMs: number
   readonly quietPeriodMs: number
+  /** The operator chose no quiet period. */
+  readonly mayShortenQuietPeriod: boolean
   readonly startTimeMs: number
   readonly deadlineMs: number
   /** When the write block began or, without one, when the last write was observed. */
@@ -64,7 +94,26 @@ export interface Readiness {
   readonly checks: { name: string; status: Finding['status'] | 'PASSED'; findings: Finding[] }[]
 }
 
-export interface CutoverView extends Omit<CutoverRecord, 'topics'> {
+export interface UnblockRequest {
+  /** Mirror topic names. By default, those of the last cutover. */
+  readonly topics: readonly string[] | undefined
+  readonly validateOnly: boolean
+}
+
+export interface UnblockResult {
+  readonly unblockedTopics: string[]
+  /** Selected topics that keep a DENY which no cutover created. */
+  readonly deniedTopics: string[]
+  /** All topics of the link that stay blocked. */
+  readonly blockedTopics: string[]
+}
+
+type Bookkeeping = 'blocks' | 'hadSteadyWriters' | 'lateAclsUntilMs' | 'mayShortenQuietPeriod'
+
+export interface CutoverView extends Omit<CutoverRecord, 'topics' | Bookkeeping> {
+  readonly writeBlock: WriteBlockState
+  /** The mirror topics that are blocked at the source, including those of earlier cutovers. */
+  readonly blockedTopics: readonly string[]
   readonly waitingFor: string | undefined
   readonly topics: readonly { readonly mirrorTopic: string; readonly endOffsets: number[] }[]
 }
@@ -77,4 +126,6 @@ export interface CutoversApi {
   describe(link: string): CutoverView
   /** Begins a rollback. It has no effect once the promote has begun. */
   abort(link: string): Promise<CutoverView>
+  /** Lifts blocks that ended cutovers have left. Idempotent. */
+  unblock(link: string, request: UnblockRequest): Promise<UnblockResult>
 }

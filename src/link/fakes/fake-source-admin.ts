@@ -13,6 +13,8 @@ export class FakeSourceAdmin implements SourceAdmin {
   staleAcls: readonly AclBinding[] | undefined
   /** The offsets that each leader has above its high watermark. */
   unreplicated = 0
+  /** By producer id, the timestamp of its last record. */
+  readonly producers = new Map<bigint, number>()
   users: string[] = []
   hasAlter = true
   /** Wraps each change of ACLs, so that a test can refuse it or crash at it. */
@@ -50,6 +52,10 @@ export class FakeSourceAdmin implements SourceAdmin {
     const endsOf = (topic: string) =>
       this.#source.topics.get(topic)?.partitions.map(({ highWatermark }) => highWatermark + this.unreplicated) ?? []
     return new Map(topics.map(topic => [topic, endsOf(topic)]))
+  }
+
+  async lastTimestamps(): Promise<Map<bigint, number>> {
+    return new Map(this.producers)
   }
 
   async scramUsers(): Promise<string[]> {

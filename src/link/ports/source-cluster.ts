@@ -145,5 +145,10 @@ export interface SourceAdmin {
    * acknowledged with acks=1, or will be acknowledged with acks=all, and are not replicated yet.
    */
   logEndOffsets(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, readonly number[]>>
+  /**
+   * By producer id, the timestamp of its last record in these topics. Omits producers that are not idempotent, and
+   * what the source does not support or permit.
+   */
+  lastTimestamps(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<bigint, number>>
   scramUsers(signal: AbortSignal): Promise<readonly string[]>
 }

@@ -6,6 +6,8 @@ const completed: CutoverView = {
   pattern: '.*',
   topics: [{ mirrorTopic: 'orders', endOffsets: [10, 4] }],
   blocksWrites: true,
+  writeBlock: 'CONFIRMED',
+  blockedTopics: ['orders'],
   quietPeriodMs: 1000,
   startTimeMs: 1000,
   deadlineMs: 121_000,
@@ -22,4 +24,5 @@ export const fakeCutovers: LinkEngine['cutovers'] = {
   begin: async () => completed,
   describe: () => completed,
   abort: async () => completed,
+  unblock: async () => ({ unblockedTopics: ['orders'], deniedTopics: [], blockedTopics: [] }),
 }

@@ -1,8 +1,8 @@
-/** A link's cutover: check readiness, begin, describe and abort. */
+/** A link's cutover: check readiness, begin, describe, abort and unblock. */
 import type { CutoverRequest, CutoverView } from '../../link/api/engine-api.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
-import { CutoverBody, CutoverData, ReadinessData } from '../schemas/cutover.ts'
+import { CutoverBody, CutoverData, ReadinessData, UnblockBody, UnblockData } from '../schemas/cutover.ts'
 import { commonErrors, LinkParams } from '../schemas/envelope.ts'
 import { selectionOf } from './mirrors.ts'
 
@@ -11,6 +11,7 @@ const schema = { tags: ['mirrors'], params: LinkParams, response: { 200: Cutover
 
 export function cutoverRoutes(app: RestApp, context: RestContext): void {
   readinessRoute(app, context)
+  unblockRoute(app, context)
   app.post(
     CUTOVER,
     {
@@ -64,6 +65,29 @@ function readinessRoute(app: RestApp, context: RestContext): void {
   )
 }
 
+function unblockRoute(app: RestApp, context: RestContext): void {
+  const response = { 200: UnblockData, ...commonErrors }
+  app.post(
+    `${CUTOVER}::unblock`,
+    { schema: { ...schema, summary: 'Lift the write block of a cutover that has ended', body: UnblockBody, response } },
+    async (request): Promise<UnblockData> => {
+      const base = admit(context, request, [alterCluster])
+      requireReady(context)
+      const link = request.params.link_name
+      const { mirror_topic_names: topics, validate_only: validateOnly = false } = request.body
+      const result = await context.engine.cutovers.unblock(link, { topics, validateOnly })
+      return {
+        kind: 'KafkaCutoverUnblock',
+        metadata: { self: `${base}/links/${link}/cutover:unblock`, resource_name: null },
+        link_name: link,
+        unblocked_topics: result.unblockedTopics,
+        denied_topics: result.deniedTopics,
+        blocked_topics: result.blockedTopics,
+      }
+    },
+  )
+}
+
 const requestOf = (body: CutoverBody): CutoverRequest => ({
   selection: body.mirror_topic_names ? selectionOf(body) : { pattern: body.mirror_topic_name_pattern ?? '.*' },
   blockWrites: body.block_writes,
@@ -82,7 +106,11 @@ const cutoverData = (view: CutoverView, base: string, link: string): CutoverData
   waiting_for: view.waitingFor ?? null,
   rollback_reason: view.rollbackReason,
   blocks_writes: view.blocksWrites,
+  write_block: view.writeBlock,
+  blocked_topics: [...view.blockedTopics],
+  quiet_period_ms: view.quietPeriodMs,
   start_time_ms: view.startTimeMs,
+  deadline_ms: view.deadlineMs,
   time_without_writers_ms: view.writableMs < 0 ? null : view.writableMs - view.writesEndedMs,
   stranded_records: view.strandedRecords < 0 ? null : view.strandedRecords,
   warnings: [...view.warnings],

@@ -48,8 +48,29 @@ export const CutoverData = item('KafkaCutover', {
   state: Type.Enum(['PREPARING', 'BLOCKING', 'DRAINING', 'PROMOTING', 'COMPLETED', 'ROLLING_BACK', 'ROLLED_BACK']),
   waiting_for: nullable(Type.String()),
   rollback_reason: nullable(Type.String()),
+  /** Whether the cutover sets a block. `write_block` has its state. */
   blocks_writes: Type.Boolean(),
+  /**
+   * CONFIRMED: producers wrote steadily until the block, and stopped with it. UNCONFIRMED: the DENY is in place without
+   * that evidence. BYPASSED: records were stranded despite it. MISSING: something else deleted it.
+   */
+  write_block: Type.Enum([
+    'NONE',
+    'PENDING',
+    'UNCONFIRMED',
+    'CONFIRMED',
+    'BYPASSED',
+    'MISSING',
+    'UNKNOWN',
+    'LIFTING',
+    'LIFTED',
+  ]),
+  /** The mirror topics that are blocked at the source, including those of earlier cutovers. */
+  blocked_topics: Type.Array(Type.String()),
+  quiet_period_ms: Type.Integer(),
   start_time_ms: Type.Integer(),
+  /** The cutover is rolled back unless its promote is decided by then. */
+  deadline_ms: Type.Integer(),
   /** From the write block, or else the last observed write, until all topics were writable on this cluster. */
   time_without_writers_ms: nullable(Type.Integer()),
   /** Offsets at the source beyond the end offsets. Null if not checked. */
@@ -59,3 +80,19 @@ export const CutoverData = item('KafkaCutover', {
   topics: Type.Array(Type.Object({ mirror_topic_name: Type.String(), end_offsets: Type.Array(Type.Integer()) })),
 })
 export type CutoverData = Static<typeof CutoverData>
+
+/** Without names, the request covers the topics of the link's last cutover. */
+export const UnblockBody = Type.Object(
+  { mirror_topic_names: Type.Optional(Type.Array(Type.String())), validate_only: Type.Optional(Type.Boolean()) },
+  { additionalProperties: false },
+)
+
+export const UnblockData = item('KafkaCutoverUnblock', {
+  link_name: Type.String(),
+  unblocked_topics: Type.Array(Type.String()),
+  /** Selected topics that keep a DENY which no cutover created. */
+  denied_topics: Type.Array(Type.String()),
+  /** All topics of the link that stay blocked. */
+  blocked_topics: Type.Array(Type.String()),
+})
+export type UnblockData = Static<typeof UnblockData>

@@ -222,7 +222,7 @@ test('our own additions: groups, ACLs and history of a link, preflight, tasks, r
   await read(`${L}/verifications/${id}`, own.verification)
 })
 
-test('a cutover is checked, begun, described and aborted', { skip }, async () => {
+test('a cutover is checked, begun, described, aborted and unblocked', { skip }, async () => {
   const path = `${L}/cutover`
   const body = { mirror_topic_names: ['kept'], quiet_period_ms: 600_000 }
   await refused({ method: 'GET', path }, [404, 40403])
@@ -230,6 +230,7 @@ test('a cutover is checked, begun, described and aborted', { skip }, async () =>
   await eventually(() => ask({ method: 'POST', path, body }, 200, own.cutover))
   await read(path, own.cutover)
   await ask({ method: 'DELETE', path }, 200, own.cutover)
+  await eventually(() => ask({ method: 'POST', path: `${path}:unblock`, body: {} }, 200, own.unblocked))
 })
 
 test('our own additions: why a topic is mirrored or not, and the topics of the source', { skip }, async () => {

@@ -1,8 +1,10 @@
 /** Prints the readiness report and the result of a cutover. */
+import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printRows, printText, printWarnings } from '../../output.ts'
 import { counted, timeText } from '../../words.ts'
+import { blockText } from './block-text.ts'
 
 const FINDINGS_SHOWN = 5
 
@@ -40,8 +42,7 @@ export function printCutover(context: CommandContext, { kind: _, metadata: __, .
       empty: '',
     })
     terminal.out(`\nTime without writers: ${timeText(cutover.time_without_writers_ms ?? 0)}\n`)
-    const block = cutover.blocks_writes ? ' Writes stay blocked at the source.' : ''
-    printText(terminal, `The topics are writable on this cluster. Start their clients here.${block}`)
+    printText(terminal, `The topics are writable on this cluster. ${RESTART_CLIENTS} ${blockText(cutover)}`.trimEnd())
   }
   printWarnings(context, cutover.warnings)
 }

@@ -15,6 +15,7 @@ import { UsageError } from '../../usage-error.ts'
 import { counted } from '../../words.ts'
 import { acrossOutages } from './across-outages.ts'
 import { printCutover, printReadiness } from './cutover-output.ts'
+import { unblock } from './unblock.ts'
 
 interface Options {
   readonly link: string
@@ -27,6 +28,7 @@ interface Options {
   readonly quietPeriod?: string
   readonly timeout?: string
   readonly abort?: boolean
+  readonly unblock?: boolean
   readonly force?: boolean
 }
 
@@ -40,6 +42,7 @@ const hasEnded = ({ state }: CutoverData): boolean => state === 'COMPLETED' || s
 
 export const cutOver: CommandAction<Options> = async (context, topics, options) => {
   const body = bodyOf(topics, options)
+  if (options.unblock) return await unblock(context, topics, options)
   if (options.abort) return await abort(context, options)
   await checkAndConfirm(context, body, options)
   if (options.dryRun) return
@@ -49,6 +52,8 @@ export const cutOver: CommandAction<Options> = async (context, topics, options) 
     printCutover(context, cutover)
     const stranded = cutover.stranded_records
     if (cutover.state === 'ROLLED_BACK') throw new (signal.aborted ? Interrupted : Error)(rollbackText(cutover))
+    if (stranded === 0 && cutover.write_block === 'MISSING')
+      throw new PartlyFailed('Both clusters accept writes. Stop the producers at the source.')
     if (stranded === 0) return
     const amount = stranded === null ? 'Records may have' : counted(stranded, 'record')
     throw new PartlyFailed(`${amount} reached the source after the promote. Check lockstep mirror list.`)
@@ -123,7 +128,7 @@ async function lastCutover({ rest }: CommandContext, options: Options): Promise<
 async function abort(context: CommandContext, options: Options): Promise<void> {
   const aborted = await context.rest.delete<CutoverData>(pathOf(options))
   if (aborted.state === 'PROMOTING' || aborted.state === 'COMPLETED')
-    throw new Error(`The cutover is ${aborted.state}, and a promote cannot be rolled back.`)
+    throw new Error(`The cutover is ${aborted.state}, and a promote cannot be rolled back.${unblockHint(aborted)}`)
   const cutover = await follow(context, aborted)
   printCutover(context, cutover)
   context.terminal.err(`${rollbackText(cutover)}\n`)
@@ -161,13 +166,22 @@ async function follow(
 const statusText = ({ state, waiting_for: reason }: CutoverData): string =>
   reason ? `${state}: ${plain(reason)}` : state
 
-const rollbackText = ({ blocks_writes: wasBlocked, rollback_reason: reason }: CutoverData): string =>
-  `The cutover was rolled back${wasBlocked ? ', and its write block is lifted' : ''}. Cause: ${plain(reason ?? '')}`
+const unblockHint = ({ state, blocked_topics: blocked = [] }: CutoverData): string =>
+  blocked.length > 0 && state !== 'PROMOTING'
+    ? ` The source still blocks ${counted(blocked.length, 'topic')}: see lockstep cutover --unblock.`
+    : ''
+
+function rollbackText(cutover: CutoverData): string {
+  const lifted = cutover.write_block === 'LIFTED' ? ', and its write block is lifted' : ''
+  return `The cutover was rolled back${lifted}.${unblockHint(cutover)} Cause: ${plain(cutover.rollback_reason ?? '')}`
+}
 
 function bodyOf(topics: readonly string[], options: Options): CutoverBody {
   const { pattern, sourceAllowsEveryone: allows, maxLag, quietPeriod, timeout } = options
   if (topics.length > 0 && pattern !== undefined) throw new UsageError('give topic names or --pattern, not both')
   if (options.abort && options.dryRun) throw new UsageError('--abort cannot be combined with --dry-run')
+  if (options.unblock && (options.abort || options.blockWrites || pattern !== undefined))
+    throw new UsageError('--unblock cannot be combined with --abort, --block-writes or --pattern')
   if (allows !== undefined && allows !== 'true' && allows !== 'false')
     throw new UsageError(`--source-allows-everyone must be true or false, not "${allows}"`)
   const ms = (flag: string, text: string) => Math.ceil(lengthOfTime(flag, text))

@@ -5,6 +5,7 @@ import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import type { AclCreations } from './acl-creations.ts'
 
 export interface CutoverLink {
   readonly source: SourceCluster
@@ -17,6 +18,16 @@ export interface CutoverLink {
   /** Promotes those that are not stopped, together. */
   promote(options: { validateOnly: boolean }): Promise<AlterMirrorRow[]>
 }
+
+/** What only the steps of a running cutover use. */
+export interface DrivenLink extends CutoverLink {
+  readonly creations: AclCreations
+  /** Runs the partition sync now. */
+  syncPartitions(): void
+}
+
+/** Everything that changes the write blocks of a link runs in this queue. */
+export const cutoverQueue = (linkId: string): string => `cutover/${linkId}`
 
 /** A fault that waiting cannot fix. The cutover rolls back at once. */
 export class CutoverFailure extends Error {}

@@ -1,30 +1,45 @@
 /** The work of a cutover in each state. A step is polled until it returns the next state, and is safe to repeat. */
 
 import { messageOf } from '../../../core/errors.ts'
-import type { CutoverRecord } from '../../api/cutover-api.ts'
+import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
 import { listed } from '../../api/errors.ts'
-import { CutoverFailure, type CutoverLink, hasBegunToStop, sourceTopicsOf } from './cutover-link.ts'
+import { withDeadline } from '../../state/deadline.ts'
+import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
+import { CutoverFailure, type CutoverLink, type DrivenLink, hasBegunToStop, sourceTopicsOf } from './cutover-link.ts'
 import type { Drain } from './drain.ts'
 import { readingGroups } from './source-groups.ts'
-import { liftBlock, prepareBlock, setBlock } from './write-block.ts'
+import { checkedBlocks, liftBlock, liftDenies, prepareBlock, setBlock } from './write-block.ts'
+import { OBSERVATION_MS, type WriterPace } from './writer-pace.ts'
 
 /** What the step waits for, or the change to record. */
 export type StepResult = string | Partial<CutoverRecord>
 
+/** What this coordinator has observed of one cutover. */
+export interface Observations {
+  readonly pace: WriterPace
+  readonly drain: Drain
+}
+
+/** The shortest quiet period, behind a block that is seen to bind the producers. */
+const QUIET_PERIOD_MS_MIN = 1000
 /** The check after the promote is retried this long. The operator waits for it before starting clients. */
 const FINAL_CHECK_MS = 3000
+const FINAL_CHECK_TIMEOUT_MS = 15_000
+/** Longer than a broker keeps a request that it forwards to the controller, and than TCP usually retransmits one. */
+const LATE_ACLS_MS = 300_000
 
-export async function runStep(link: CutoverLink, cutover: CutoverRecord, drain: Drain): Promise<StepResult> {
-  const { topics } = cutover
+export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Observations): Promise<StepResult> {
+  if (mayRollBack(link, cutover)) assertMirroring(link, cutover)
   switch (cutover.state) {
     case 'PREPARING':
-      return (await prepareBlock(link, topics)) ?? { state: 'BLOCKING', writesEndedMs: link.clock.nowMs() }
+      return await prepare(link, cutover, seen.pace)
     case 'BLOCKING':
-      return (await setBlock(link, topics)) ?? { state: 'DRAINING' }
+      return (await setBlock(link, cutover.topics)) ?? { state: 'DRAINING' }
     case 'DRAINING': {
-      assertMirroring(link, cutover)
-      const waitingFor = await drain.poll(link, cutover)
-      const writesEndedMs = cutover.blocksWrites ? cutover.writesEndedMs : drain.lastWriteMs
+      const waitingFor = await seen.drain.poll(link, cutover)
+      const writesEndedMs = cutover.blocksWrites ? cutover.writesEndedMs : seen.drain.lastWriteMs
       return waitingFor ?? { state: 'PROMOTING', writesEndedMs }
     }
     case 'PROMOTING':
@@ -36,6 +51,27 @@ export async function runStep(link: CutoverLink, cutover: CutoverRecord, drain: 
   }
 }
 
+/** A promote can be withdrawn until it is decided. From then on, it no longer depends on the source. */
+export const mayRollBack = ({ mirrors }: Pick<CutoverLink, 'mirrors'>, cutover: CutoverRecord): boolean =>
+  isBeforePromote(cutover) || (cutover.state === 'PROMOTING' && (mirrors.length === 0 || !mirrors.every(hasStopped)))
+
+/** Producers still write in this state, so observing them adds nothing to the time without writers. */
+async function prepare(link: DrivenLink, cutover: CutoverRecord, pace: WriterPace): Promise<StepResult> {
+  const pending = pace.hasBegun ? undefined : await prepareBlock(link, cutover.topics)
+  if (pending) return pending
+  const hasTime = cutover.deadlineMs - cutover.startTimeMs >= 3 * OBSERVATION_MS
+  const found = hasTime ? await pace.poll(link) : ({ kind: 'unsteady' } as const)
+  if (!found) return 'observing the producers before the block'
+  const silenceMs = found.kind === 'steady' ? Math.max(QUIET_PERIOD_MS_MIN, found.silenceMs) : Number.POSITIVE_INFINITY
+  return {
+    state: 'BLOCKING',
+    writesEndedMs: link.clock.nowMs(),
+    blocks: withBlocks(cutover.blocks, cutover.topics),
+    hadSteadyWriters: silenceMs <= cutover.quietPeriodMs,
+    quietPeriodMs: cutover.mayShortenQuietPeriod ? Math.min(silenceMs, cutover.quietPeriodMs) : cutover.quietPeriodMs,
+  }
+}
+
 function deletedTopics({ mirrors }: CutoverLink, { topics }: CutoverRecord): string[] {
   const present = new Set(mirrors.map(({ mirrorTopic }) => mirrorTopic))
   return topics.map(({ mirrorTopic }) => mirrorTopic).filter(topic => !present.has(topic))
@@ -44,8 +80,12 @@ function deletedTopics({ mirrors }: CutoverLink, { topics }: CutoverRecord): str
 function assertMirroring(link: CutoverLink, cutover: CutoverRecord): void {
   const [deleted] = deletedTopics(link, cutover)
   if (deleted) throw new CutoverFailure(`Mirror topic "${deleted}" was deleted.`)
-  const changed = link.mirrors.find(({ state }) => state !== 'ACTIVE')
+  const isPromoted = (mirror: MirrorRecord): boolean => cutover.state === 'PROMOTING' && hasBegunToStop(mirror)
+  const changed = link.mirrors.find(mirror => mirror.state !== 'ACTIVE' && !isPromoted(mirror))
   if (changed) throw new CutoverFailure(`Mirror topic "${changed.mirrorTopic}" is now ${changed.state}.`)
+  if (link.configs.must('cluster.link.paused')) throw new CutoverFailure('The link was paused.')
+  const unblocked = cutover.state === 'PROMOTING' && ownBlocksOf(cutover).find(({ isMissing }) => isMissing)
+  if (unblocked) throw new CutoverFailure(`The write block was removed from "${unblocked.sourceTopic}".`)
 }
 
 /** The promote runs the final offset and config syncs. */
@@ -62,15 +102,23 @@ async function complete(link: CutoverLink, cutover: CutoverRecord): Promise<Step
   const deleted = deletedTopics(link, cutover)
   const warnings = warning('These mirror topics were deleted during the promote', deleted)
   const writableMs = link.mirrors.reduce((last, { stateTimeMs }) => Math.max(last, stateTimeMs), -1)
+  // A deleted mirror leaves only the source to write to.
+  const orphans = cutover.topics.filter(({ mirrorTopic }) => deleted.includes(mirrorTopic))
+  const pending = await liftBlock(link, orphans)
+  if (pending) return pending
+  const kept = withoutBlocks(cutover.blocks, orphans)
   try {
-    const [strandedRecords, groups] = await Promise.all([countStranded(link), readingGroups(link)])
+    const [strandedRecords, groups, blocks] = await withDeadline(link.clock, FINAL_CHECK_TIMEOUT_MS, signal => {
+      const bounded = { ...link, signal }
+      return Promise.all([countStranded(bounded), readingGroups(bounded), checkedBlocks(bounded, kept)])
+    })
     const active = groups.filter(group => group.isActive).map(group => group.groupId)
     warnings.push(...warning('These groups are still active at the source, and later commits are not synced', active))
-    return { state: 'COMPLETED', writableMs, strandedRecords, warnings }
+    return { state: 'COMPLETED', writableMs, strandedRecords, warnings, blocks }
   } catch (error) {
     if (link.clock.nowMs() < writableMs + FINAL_CHECK_MS) throw error
     warnings.push(`The source could not be checked after the promote: ${messageOf(error)}`)
-    return { state: 'COMPLETED', writableMs, warnings }
+    return { state: 'COMPLETED', writableMs, warnings, blocks: kept, hadSteadyWriters: false }
   }
 }
 
@@ -86,11 +134,44 @@ async function countStranded(link: CutoverLink): Promise<number> {
 }
 
 /** A topic that the operator promoted or failed over stays blocked. Otherwise both clusters would accept writes. */
-async function rollBack(link: CutoverLink, { topics, blocksWrites }: CutoverRecord): Promise<StepResult> {
-  const kept = new Set(link.mirrors.filter(hasBegunToStop).map(({ mirrorTopic }) => mirrorTopic))
-  const lifted = topics.filter(({ mirrorTopic }) => !kept.has(mirrorTopic))
-  const warnings = blocksWrites ? warning('These topics were promoted or failed over, and stay blocked', [...kept]) : []
-  return (await liftBlock(link, lifted)) ?? { state: 'ROLLED_BACK', warnings }
+async function rollBack(link: DrivenLink, { topics, blocksWrites, blocks }: CutoverRecord): Promise<StepResult> {
+  if (!blocksWrites) return { state: 'ROLLED_BACK' }
+  const stopped = new Set(link.mirrors.filter(hasBegunToStop).map(({ mirrorTopic }) => mirrorTopic))
+  const staying = topics.filter(({ mirrorTopic, createsDeny }) => stopped.has(mirrorTopic) || !createsDeny)
+  const lifted = topics.filter(({ mirrorTopic }) => !stopped.has(mirrorTopic))
+  if (link.creations.isInFlight)
+    return (await liftDenies(link, lifted)) ?? 'the source has not responded to a CreateAcls request'
+  const pending = await liftBlock(link, lifted)
+  if (pending) return pending
+  // A topic that stopped before its DENY was created has only the other entries.
+  const kept = (await checkedBlocks(link, staying)).filter(({ isMissing }) => !isMissing)
+  return (
+    (await liftBlock(link, withoutBlocks(withoutBlocks(staying, kept), lifted))) ?? {
+      state: 'ROLLED_BACK',
+      blocks: withBlocks(withoutBlocks(blocks, topics), kept),
+      lateAclsUntilMs: link.creations.isInDoubt ? link.clock.nowMs() + LATE_ACLS_MS : -1,
+    }
+  )
+}
+
+/** These follow from the blocks, so that they end when a block is lifted. */
+export function blockWarnings(cutover: CutoverRecord): string[] {
+  const names = (blocks: readonly SourceBlock[]): string[] => blocks.map(({ mirrorTopic }) => mirrorTopic)
+  const kept = cutover.state === 'ROLLED_BACK' ? ownBlocksOf(cutover).filter(({ isMissing }) => !isMissing) : []
+  return [
+    ...warning(
+      'These topics were promoted or failed over, and stay blocked',
+      names(kept.filter(({ createsDeny }) => createsDeny)),
+    ),
+    ...warning(
+      'These topics stay blocked by a DENY that the cutover did not create',
+      names(kept.filter(({ createsDeny }) => !createsDeny)),
+    ),
+    ...warning(
+      "An administrator or a tool, such as Strimzi's User Operator, has deleted the write block of these topics",
+      names(cutover.blocks.filter(({ isMissing }) => isMissing)),
+    ),
+  ]
 }
 
 const warning = (text: string, names: readonly string[]): string[] =>

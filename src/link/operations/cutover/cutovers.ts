@@ -3,12 +3,22 @@
  * step has any effect, so a cutover depends neither on the client that began it nor on this process.
  */
 
+import { abortable, onAbort } from '../../../core/abort.ts'
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { CutoverRecord, CutoverRequest, CutoversApi, CutoverView, Readiness } from '../../api/cutover-api.ts'
+import type {
+  CutoverRecord,
+  CutoverRequest,
+  CutoversApi,
+  CutoverView,
+  Readiness,
+  UnblockRequest,
+  UnblockResult,
+} from '../../api/cutover-api.ts'
 import type { LinkEngine, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { SourceError } from '../../ports/index.ts'
 import {
   askSource,
   type OperationContext,
@@ -16,25 +26,47 @@ import {
   requireLink,
   requireRunning,
 } from '../../runtime/operation-context.ts'
-import { isBeforePromote, isInProgress } from '../../state/records/cutover-record.ts'
+import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
-import { CutoverFailure, type CutoverLink, hasBegunToStop } from './cutover-link.ts'
-import { runStep, type StepResult } from './cutover-steps.ts'
+import { withdrawPromotes } from '../mirrors/promote-mirror.ts'
+import { AclCreations } from './acl-creations.ts'
+import { BlockKeeper } from './block-keeper.ts'
+import { CutoverFailure, type CutoverLink, cutoverQueue, hasBegunToStop } from './cutover-link.ts'
+import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
 import { Drain } from './drain.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
 import { isRefusal, planBlock } from './write-block.ts'
+import { WriterPace } from './writer-pace.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'journal' | 'linkChanges' | 'operations' | 'destination' | 'topicConfigs' | 'clock' | 'logger' | 'runtime'
+  | 'desired'
+  | 'journal'
+  | 'changes'
+  | 'linkChanges'
+  | 'operations'
+  | 'destination'
+  | 'topicConfigs'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
 >
 
 type Engine = Pick<LinkEngine, 'alterMirrors' | 'describeLink' | 'describeMirror' | 'listGroupOffsets'>
 
+/** What this coordinator remembers of one cutover. */
+interface Run extends Observations {
+  readonly startTimeMs: number
+  readonly creations: AclCreations
+}
+
 /** Longer than the default transaction.timeout.ms, after which the source aborts the transaction of a dead producer. */
 const TIMEOUT_MS = 120_000
-const QUIET_PERIOD_MS = { blocked: 1000, unblocked: 10_000 }
+/** Shortened if the block is seen to bind the producers. */
+const QUIET_PERIOD_MS = 10_000
+/** A step that is abandoned after this long was waiting for the source. */
+const SILENCE_MS = 2000
 const POLL_MS = 100
 const RETRY_MS = 500
 
@@ -42,16 +74,22 @@ export class Cutovers implements CutoversApi {
   readonly #context: Context
   readonly #engine: Engine
   readonly #waitingFor = new Map<Uuid, string>()
+  /** Ends the current step of a link, which may be waiting for the source. */
+  readonly #interrupts = new Map<Uuid, AbortController>()
+  readonly #blocks: BlockKeeper
   #term = new AbortController()
 
   constructor(context: Context, engine: Engine) {
     this.#context = context
     this.#engine = engine
+    this.#blocks = new BlockKeeper(context)
   }
 
   start(): void {
     this.#term = new AbortController()
-    for (const { linkId, cutover } of this.#context.desired.links()) if (cutover) this.#drive(linkId)
+    for (const { linkId, cutover } of this.#context.desired.links())
+      if (cutover) this.#drive(linkId, { isResumed: true })
+    void this.#blocks.watch(this.#term.signal)
   }
 
   stop(): void {
@@ -87,12 +125,13 @@ export class Cutovers implements CutoversApi {
       await recording(() =>
         this.#context.linkChanges.update(link.linkId, current => {
           if (current.cutover?.startTimeMs !== last?.startTimeMs) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
-          return { ...current, cutover }
+          if (current.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: name })
+          return { ...current, cutover: { ...cutover, blocks: current.cutover?.blocks ?? [] } }
         }),
       )
     } finally {
       // A write that failed may still have become durable.
-      this.#drive(link.linkId)
+      this.#drive(link.linkId, { isResumed: false })
     }
     return this.describe(name)
   }
@@ -109,13 +148,29 @@ export class Cutovers implements CutoversApi {
     })
     // A producer may have written to the source since the cutover completed.
     const strandedRecords = strandedNow > 0 ? Math.max(strandedNow, cutover.strandedRecords) : cutover.strandedRecords
-    return { ...cutover, topics, strandedRecords, waitingFor: this.#waitingFor.get(linkId) }
+    const known = writeBlockOf({ ...cutover, strandedRecords })
+    const isClaim = known === 'CONFIRMED' || known === 'UNCONFIRMED'
+    return {
+      ...cutover,
+      topics,
+      strandedRecords,
+      writeBlock: isClaim && this.#blocks.isUnreadable(linkId) ? 'UNKNOWN' : known,
+      blockedTopics: blockedTopicsOf(cutover),
+      warnings: [...cutover.warnings, ...blockWarnings(cutover)],
+      waitingFor: this.#waitingFor.get(linkId),
+    }
   }
 
   async abort(name: string): Promise<CutoverView> {
     const { linkId } = requireLink(this.#context, name)
     await recording(() => this.#change(linkId, rollback('The operator aborted it.'), isBeforePromote))
-    return this.describe(name)
+    const view = this.describe(name)
+    if (view.state === 'ROLLING_BACK') this.#interrupts.get(linkId)?.abort()
+    return view
+  }
+
+  unblock(name: string, request: UnblockRequest): Promise<UnblockResult> {
+    return this.#blocks.unblock(name, request)
   }
 
   async #plan(link: LinkRecord, request: CutoverRequest): Promise<CutoverRecord> {
@@ -129,9 +184,16 @@ export class Cutovers implements CutoversApi {
     return {
       state: acls ? 'PREPARING' : 'DRAINING',
       pattern: 'pattern' in request.selection ? request.selection.pattern : null,
-      topics: planBlock(mirrors, acls, request.sourceAllowsEveryone === true),
+      topics: planBlock(mirrors, acls, {
+        allowsEveryone: request.sourceAllowsEveryone === true,
+        earlier: link.cutover?.blocks ?? [],
+      }),
       blocksWrites: acls !== undefined,
-      quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS[acls ? 'blocked' : 'unblocked'],
+      blocks: [],
+      hadSteadyWriters: false,
+      lateAclsUntilMs: -1,
+      quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS,
+      mayShortenQuietPeriod: request.quietPeriodMs === undefined,
       startTimeMs: clock.nowMs(),
       deadlineMs: clock.nowMs() + (request.timeoutMs ?? TIMEOUT_MS),
       writesEndedMs: -1,
@@ -143,18 +205,23 @@ export class Cutovers implements CutoversApi {
   }
 
   /** The queue admits one driver per link, and the engine waits for it when it stops. */
-  #drive(linkId: Uuid): void {
+  #drive(linkId: Uuid, { isResumed }: { readonly isResumed: boolean }): void {
     const { operations, journal, desired, clock } = this.#context
     const { signal } = this.#term
-    void operations.run(`cutover/${linkId}`, async () => {
-      const drain = new Drain()
+    void operations.run(cutoverQueue(linkId), async () => {
+      let run: Run | undefined
       while (!signal.aborted) {
         try {
           await journal.certain()
           const link = desired.link(linkId)
           if (!link?.cutover || !isInProgress(link.cutover)) return
-          const { state } = link.cutover
-          const result = await this.#step(link, link.cutover, drain)
+          const { state, startTimeMs } = link.cutover
+          if (run?.startTimeMs !== startTimeMs) {
+            const isInDoubt = isResumed && !run && state !== 'DRAINING' && state !== 'PROMOTING'
+            const creations = new AclCreations(signal, isInDoubt)
+            run = { startTimeMs, creations, pace: new WriterPace(), drain: new Drain() }
+          }
+          const result = await this.#step(link, link.cutover, run)
           signal.throwIfAborted()
           if (typeof result === 'string') {
             this.#waitingFor.set(linkId, result)
@@ -168,25 +235,59 @@ export class Cutovers implements CutoversApi {
     })
   }
 
-  async #step(record: LinkRecord, cutover: CutoverRecord, drain: Drain): Promise<StepResult> {
-    const link = this.#open(
-      record,
-      cutover.topics.map(({ mirrorTopic }) => mirrorTopic),
-    )
-    const mayRollBack =
-      isBeforePromote(cutover) || (cutover.state === 'PROMOTING' && !link.mirrors.some(hasBegunToStop))
-    if (mayRollBack && link.clock.nowMs() >= cutover.deadlineMs)
-      return rollback(
-        `It timed out in ${cutover.state}: ${this.#waitingFor.get(record.linkId) ?? 'the step had not run'}.`,
+  async #step(record: LinkRecord, cutover: CutoverRecord, run: Run): Promise<StepResult> {
+    const { linkId } = record
+    const { desired, clock } = this.#context
+    const topics = cutover.topics.map(({ mirrorTopic }) => mirrorTopic)
+    const mirrors = () => topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
+    const isReversible = (): boolean => mayRollBack({ mirrors: mirrors() }, cutover)
+    const giveUp = async (reason: string): Promise<StepResult> => {
+      if (cutover.state !== 'PROMOTING') return rollback(reason)
+      await withdrawPromotes(this.#context, mirrors(), 'the cutover was rolled back')
+      // The promote may have been decided first.
+      return isReversible() ? rollback(reason) : 'the promote is decided'
+    }
+    if (isReversible() && clock.nowMs() >= cutover.deadlineMs)
+      return await giveUp(
+        `It timed out in ${cutover.state}: ${this.#waitingFor.get(linkId) ?? 'the step had not run'}.`,
       )
     // A previous coordinator made the decision to promote, and the source may have changed since.
-    if (mayRollBack && cutover.state === 'PROMOTING' && drain.lastWriteMs < 0) return { state: 'DRAINING' }
+    if (cutover.state === 'PROMOTING' && run.drain.lastWriteMs < 0 && !mirrors().some(hasBegunToStop))
+      return { state: 'DRAINING' }
+    const step = (signal: AbortSignal): Promise<StepResult> => {
+      const syncPartitions = () => this.#context.runtime(linkId)?.task('PartitionSync')?.start()
+      return runStep({ ...this.#open(record, topics, signal), creations: run.creations, syncPartitions }, cutover, run)
+    }
     try {
-      return await runStep(link, cutover, drain)
+      return await (isReversible() ? this.#interruptible(linkId, cutover, step) : step(this.#term.signal))
     } catch (error) {
-      if (isBeforePromote(cutover) && (error instanceof CutoverFailure || isRefusal(error)))
-        return rollback(messageOf(error))
+      if (isReversible() && isFatal(error)) return await giveUp(messageOf(error))
       throw error
+    }
+  }
+
+  /** Abandons a step at the deadline or at an abort. Its signal then keeps it from beginning any further change. */
+  async #interruptible(
+    linkId: Uuid,
+    { deadlineMs }: CutoverRecord,
+    step: (signal: AbortSignal) => Promise<StepResult>,
+  ): Promise<StepResult> {
+    const { clock } = this.#context
+    const interrupt = new AbortController()
+    const startMs = clock.nowMs()
+    const timer = clock.after(deadlineMs - startMs, () => interrupt.abort())
+    const forget = onAbort(this.#term.signal, () => interrupt.abort())
+    this.#interrupts.set(linkId, interrupt)
+    try {
+      return await abortable(step(interrupt.signal), interrupt.signal)
+    } catch (error) {
+      if (!interrupt.signal.aborted) throw error
+      const before = clock.nowMs() - startMs < SILENCE_MS ? this.#waitingFor.get(linkId) : undefined
+      return before ?? 'the source has not responded'
+    } finally {
+      timer.cancel()
+      forget()
+      this.#interrupts.delete(linkId)
     }
   }
 
@@ -210,7 +311,7 @@ export class Cutovers implements CutoversApi {
     )
   }
 
-  #open({ linkId, name }: LinkRecord, topics: readonly string[]): CutoverLink {
+  #open({ linkId, name }: LinkRecord, topics: readonly string[], signal = this.#term.signal): CutoverLink {
     const { desired, destination, clock } = this.#context
     const { runtime, source } = requireRunning(this.#context, linkId)
     const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
@@ -221,12 +322,19 @@ export class Cutovers implements CutoversApi {
       clock,
       mirrors,
       configs: runtime.configs,
-      signal: this.#term.signal,
-      promote: ({ validateOnly }) =>
-        this.#engine.alterMirrors(name, 'promote', { selection, validateOnly, together: !validateOnly }),
+      signal,
+      promote: ({ validateOnly }) => {
+        const options = { selection, validateOnly, together: !validateOnly, signal }
+        return this.#engine.alterMirrors(name, 'promote', options)
+      },
     }
   }
 }
+
+const isFatal = (error: unknown): boolean =>
+  error instanceof CutoverFailure ||
+  isRefusal(error) ||
+  (error instanceof SourceError && error.failure === 'unknown-topic')
 
 const rollback = (rollbackReason: string): Partial<CutoverRecord> => ({ state: 'ROLLING_BACK', rollbackReason })
 

@@ -8,7 +8,7 @@ import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
 import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
-import { CutoverFailure, type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
+import { CutoverFailure, type CutoverLink, type DrivenLink, sourceTopicsOf } from './cutover-link.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkBlock } from './write-block.ts'
 
@@ -31,7 +31,7 @@ export class Drain {
   #isVerified = false
 
   /** Returns what the promote still waits for. */
-  async poll(link: CutoverLink, cutover: CutoverRecord): Promise<string | undefined> {
+  async poll(link: DrivenLink, cutover: CutoverRecord): Promise<string | undefined> {
     const nowMs = link.clock.monotonicMs()
     this.#firstPollMs ??= nowMs
     const [ends, unblocked] = await Promise.all([
@@ -40,6 +40,8 @@ export class Drain {
       this.#observeCommits(link),
     ])
     if (unblocked) throw new CutoverFailure(`The write block was removed: ${unblocked}.`)
+    if (link.mirrors.some(mirror => (ends.get(mirror.sourceTopic)?.length ?? 0) > mirror.startOffsets.length))
+      link.syncPartitions()
     if (cutover.blocksWrites && nowMs - this.#firstPollMs >= IN_FLIGHT_MS) {
       this.#blockedEnds ??= ends
       await detectBypass(link, this.#blockedEnds, ends)
@@ -100,7 +102,7 @@ async function detectBypass(
       if (written)
         throw new CutoverFailure(
           `A producer bypassed the write block and wrote ${sourceTopic}-${partition} at offset ${written.baseOffset}. ` +
-            'ACLs do not apply to super users: stop that producer first.',
+            "ACLs do not apply to super users or Amazon MSK's IAM identities: stop that producer first.",
         )
     }
 }

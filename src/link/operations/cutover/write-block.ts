@@ -3,15 +3,17 @@
  * every broker before the next is created. Lifting reverses the order. So no ACL sync sees an unmarked entry, and no
  * reader is locked out. The operations can be repeated, and return what they wait for.
  */
-import type { CutoverTopic } from '../../api/cutover-api.ts'
+import type { CutoverTopic, SourceBlock } from '../../api/cutover-api.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import { type AclBinding, SourceError } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { sharesResource } from '../../tasks/acls/withheld-acls.ts'
 import { allowEveryone, denyWrites, markerOf } from '../../tasks/acls/write-block-acls.ts'
+import type { AclCreations } from './acl-creations.ts'
 import type { CutoverLink } from './cutover-link.ts'
 
 type Source = Pick<CutoverLink, 'source' | 'signal'>
+type Creator = Source & { readonly creations: AclCreations }
 type Topics = readonly CutoverTopic[]
 
 export function hasAcl(acls: readonly AclBinding[], topic: string): boolean {
@@ -19,28 +21,35 @@ export function hasAcl(acls: readonly AclBinding[], topic: string): boolean {
   return acls.some(acl => sharesResource(acl, deny))
 }
 
-/** `acls` are those of the source, or undefined for a cutover without a block. */
+/**
+ * `acls` are those of the source, or undefined for a cutover without a block. A topic that is mirrored again inherits
+ * its `earlier` block, because a rollback that kept it would leave the topic unwritable on both clusters.
+ */
 export function planBlock(
   mirrors: readonly MirrorRecord[],
   acls: readonly AclBinding[] | undefined,
-  allowsEveryone: boolean,
+  { allowsEveryone, earlier }: { readonly allowsEveryone: boolean; readonly earlier: Topics },
 ): Topics {
   const present = new Set(acls?.map(aclText))
+  const inherited = new Map(earlier.map(block => [block.sourceTopic, block]))
   return mirrors.map(({ mirrorTopic, sourceTopic }) => ({
     mirrorTopic,
     sourceTopic,
-    createsDeny: acls !== undefined && !present.has(aclText(denyWrites(sourceTopic))),
-    createsAllow: acls !== undefined && allowsEveryone && !hasAcl(acls, sourceTopic),
+    createsDeny:
+      acls !== undefined && (inherited.get(sourceTopic)?.createsDeny || !present.has(aclText(denyWrites(sourceTopic)))),
+    createsAllow:
+      acls !== undefined &&
+      (inherited.get(sourceTopic)?.createsAllow || (allowsEveryone && !hasAcl(acls, sourceTopic))),
   }))
 }
 
 /** Changes no client's access. */
-export async function prepareBlock(link: Source, topics: Topics): Promise<string | undefined> {
+export async function prepareBlock(link: Creator, topics: Topics): Promise<string | undefined> {
   const { markers, allows } = aclsOf(topics)
   return (await create(link, markers)) ?? (await create(link, allows))
 }
 
-export const setBlock = (link: Source, topics: Topics): Promise<string | undefined> =>
+export const setBlock = (link: Creator, topics: Topics): Promise<string | undefined> =>
   create(link, aclsOf(topics).denies)
 
 /** Also checks the DENY entries that the source already had. */
@@ -50,6 +59,55 @@ export const checkBlock = (link: Source, topics: Topics): Promise<string | undef
     topics.map(({ sourceTopic }) => denyWrites(sourceTopic)),
     'present',
   )
+
+/** Marks the blocks whose DENY a broker lacks. */
+export async function checkedBlocks({ source, signal }: Source, topics: Topics): Promise<SourceBlock[]> {
+  if (!topics[0]) return []
+  const byBroker = await source.admin.aclsByBroker(denyWrites(topics[0].sourceTopic).principal, signal)
+  const enforced = [...byBroker.values()].map(acls => new Set(acls.map(aclText)))
+  return topics.map(topic => {
+    const deny = aclText(denyWrites(topic.sourceTopic))
+    return { ...topic, isMissing: enforced.some(present => !present.has(deny)) }
+  })
+}
+
+/** An entry belongs to a cutover if it is recorded or has a marker. `foreign` topics have a DENY that does not. */
+export async function findBlocks(
+  link: Source,
+  topics: Topics,
+): Promise<Record<'own' | 'foreign', readonly SourceBlock[]>> {
+  const isPresent = await readAcls(link)
+  const blocks = topics.map(topic => ({
+    ...topic,
+    createsDeny: topic.createsDeny || isPresent(markerOf(denyWrites(topic.sourceTopic))),
+    createsAllow: topic.createsAllow || isPresent(markerOf(allowEveryone(topic.sourceTopic))),
+    isMissing: !isPresent(denyWrites(topic.sourceTopic)),
+  }))
+  return {
+    own: blocks.filter(({ createsDeny, createsAllow }) => createsDeny || createsAllow),
+    foreign: blocks.filter(({ createsDeny, isMissing }) => !createsDeny && !isMissing),
+  }
+}
+
+/** Deletes entries that reached the source after their block was lifted. One with a marker is of a newer cutover. */
+export async function liftLateEntries(link: Source, topics: Topics): Promise<void> {
+  const isPresent = await readAcls(link)
+  const { denies, allows } = aclsOf(topics)
+  for (const acls of [denies, allows]) {
+    const late = acls.filter(acl => isPresent(acl) && !isPresent(markerOf(acl)))
+    await link.source.admin.deleteAcls(late, link.signal)
+  }
+}
+
+async function readAcls({ source, signal }: Source): Promise<(acl: AclBinding) => boolean> {
+  const found = await source.describeAcls(signal)
+  const present = new Set(found.kind === 'acls' ? found.acls.map(aclText) : [])
+  return acl => present.has(aclText(acl))
+}
+
+/** Lets producers write again, and keeps the entries that a late DENY depends on. */
+export const liftDenies = (link: Source, topics: Topics): Promise<string | undefined> =>
+  remove(link, aclsOf(topics).denies)
 
 export async function liftBlock(link: Source, topics: Topics): Promise<string | undefined> {
   const { markers, allows, denies } = aclsOf(topics)
@@ -62,8 +120,9 @@ function aclsOf(topics: Topics): Record<'markers' | 'allows' | 'denies', AclBind
   return { markers: [...allows, ...denies].map(markerOf), allows, denies }
 }
 
-async function create(link: Source, acls: readonly AclBinding[]): Promise<string | undefined> {
-  await link.source.admin.createAcls(acls, link.signal)
+async function create(link: Creator, acls: readonly AclBinding[]): Promise<string | undefined> {
+  link.signal.throwIfAborted()
+  await link.creations.send(link.source, acls)
   return await propagation(link, acls, 'present')
 }
 

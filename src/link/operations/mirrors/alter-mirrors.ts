@@ -32,6 +32,8 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly verb: MirrorVerb
   readonly selection: MirrorSelection
   readonly validateOnly: boolean
+  /** A promote that has not been accepted when it aborts never is. */
+  readonly signal?: AbortSignal
 }
 
 /** `lagsOf` shows a mirror's lags as describe does. */

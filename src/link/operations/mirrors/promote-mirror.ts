@@ -8,10 +8,11 @@ import { askSource, assertTransition, type OperationContext, requireRunning } fr
 import { linkErrorOf } from '../../state/link-health.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phases } from '../../state/phases.ts'
+import { transition } from '../../state/transition.ts'
 import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
 import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look.ts'
-import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
+import { hasStopped, isPromoted } from '../../tasks/promotion/promotion-units.ts'
 import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import type { JoinUnit } from './join-unit.ts'
@@ -39,7 +40,7 @@ const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records
 export async function promoteMirror(
   context: Context,
   id: MirrorId,
-  { phases, joinUnit }: { readonly phases: Phases; readonly joinUnit: JoinUnit },
+  { phases, joinUnit, signal }: { readonly phases: Phases; readonly joinUnit: JoinUnit; readonly signal?: AbortSignal },
 ): Promise<VerbResult> {
   return await phases.run(async phase => {
     // The check runs outside the mirror's queue, so that a failover never waits for an unresponsive source.
@@ -47,13 +48,31 @@ export async function promoteMirror(
     await phase.barrier()
     const togetherOf = await joinUnit()
     const event = { event: 'promote', reason: 'promote requested' } as const
-    await context.operations.run(mirrorQueue(id), () =>
-      context.changes.transition(check.record, event, (next, before) => ({ ...next, together: togetherOf(before) })),
-    )
+    await context.operations.run(mirrorQueue(id), () => {
+      // A cutover that has stopped waiting for this request may have lifted its write block.
+      signal?.throwIfAborted()
+      return context.changes.transition(check.record, event, (next, before) => ({
+        ...next,
+        together: togetherOf(before),
+      }))
+    })
     await phase.barrier()
     await context.reconcile()
     context.runtime(id.linkId)?.task('Promotion')?.start()
     return resultOf(check)
+  })
+}
+
+/** Makes the mirrors whose promote is not decided ACTIVE again, in one write. It is ordered against the decision. */
+export async function withdrawPromotes(
+  { changes, desired, clock }: Pick<Context, 'changes' | 'desired' | 'clock'>,
+  ids: readonly MirrorId[],
+  reason: string,
+): Promise<void> {
+  await changes.updateTogether(ids, record => {
+    if (!isPromoted(record)) return record
+    const linkName = desired.link(record.linkId)?.name ?? record.linkId
+    return transition(record, { event: 'withdraw', reason, linkName, timeMs: clock.nowMs() })
   })
 }
 

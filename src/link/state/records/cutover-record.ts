@@ -1,12 +1,20 @@
 /** The last cutover of a link. It is a tagged field of the link's record, which older versions skip. */
 
 import { array, bool, float64, int32, list, string, struct } from '../../../protocol/schema/field.ts'
-import { type CutoverRecord, cutoverStates } from '../../api/cutover-api.ts'
+import {
+  type CutoverRecord,
+  type CutoverTopic,
+  cutoverStates,
+  type SourceBlock,
+  type WriteBlockState,
+} from '../../api/cutover-api.ts'
+
+const topicFields = { mirrorTopic: string(), sourceTopic: string(), createsDeny: bool(), createsAllow: bool() }
 
 export const cutoverFields = struct({
   state: string(),
   pattern: string({ nullable: '0+' }),
-  topics: array(struct({ mirrorTopic: string(), sourceTopic: string(), createsDeny: bool(), createsAllow: bool() })),
+  topics: array(struct(topicFields)),
   blocksWrites: bool(),
   quietPeriodMs: int32(),
   startTimeMs: float64(),
@@ -16,16 +24,54 @@ export const cutoverFields = struct({
   strandedRecords: float64(),
   rollbackReason: string({ nullable: '0+' }),
   warnings: list(string),
+  blocks: array(struct({ ...topicFields, isMissing: bool() }), { tag: 0, nullable: '0+', default: null }),
+  hadSteadyWriters: bool({ tag: 1 }),
+  lateAclsUntilMs: float64({ tag: 2, default: -1 }),
+  mayShortenQuietPeriod: bool({ tag: 3 }),
 })
 
+type Stored = Omit<CutoverRecord, 'state' | 'blocks'> & { state: string; blocks: readonly SourceBlock[] | null }
+
 /** Throws RangeError for a state of a newer version. */
-export function decodedCutover(fields: Omit<CutoverRecord, 'state'> & { state: string }): CutoverRecord {
+export function decodedCutover(fields: Stored): CutoverRecord {
   const state = cutoverStates.find(known => known === fields.state)
   if (!state) throw new RangeError(`unknown cutover state ${fields.state}`)
-  return { ...fields, state }
+  // Older versions store no blocks.
+  const isBlocked = fields.blocksWrites && state !== 'PREPARING' && state !== 'ROLLED_BACK'
+  return { ...fields, state, blocks: fields.blocks ?? (isBlocked ? withBlocks([], fields.topics) : []) }
 }
 
 export const isInProgress = ({ state }: CutoverRecord): boolean => state !== 'COMPLETED' && state !== 'ROLLED_BACK'
 
 export const isBeforePromote = ({ state }: CutoverRecord): boolean =>
   cutoverStates.indexOf(state) < cutoverStates.indexOf('PROMOTING')
+
+export function withoutBlocks<T extends CutoverTopic>(blocks: readonly T[], removed: readonly CutoverTopic[]): T[] {
+  const names = new Set(removed.map(({ mirrorTopic }) => mirrorTopic))
+  return blocks.filter(({ mirrorTopic }) => !names.has(mirrorTopic))
+}
+
+export function withBlocks(blocks: readonly SourceBlock[], added: readonly CutoverTopic[]): SourceBlock[] {
+  return [...withoutBlocks(blocks, added), ...added.map(topic => ({ isMissing: false, ...topic }))]
+}
+
+/** The blocks on the topics of this cutover. */
+export const ownBlocksOf = ({ blocks, topics }: CutoverRecord): SourceBlock[] =>
+  withoutBlocks(blocks, withoutBlocks(blocks, topics))
+
+export const blockedTopicsOf = ({ blocks }: CutoverRecord): string[] =>
+  blocks.filter(({ isMissing }) => !isMissing).map(({ mirrorTopic }) => mirrorTopic)
+
+/** The state of the block as of its last successful check. */
+export function writeBlockOf(cutover: CutoverRecord): WriteBlockState {
+  const { state, blocksWrites, strandedRecords, hadSteadyWriters } = cutover
+  if (!blocksWrites) return 'NONE'
+  if (state === 'PREPARING' || state === 'BLOCKING') return 'PENDING'
+  if (state === 'ROLLING_BACK') return 'LIFTING'
+  const blocks = ownBlocksOf(cutover)
+  if (blocks.length === 0) return 'LIFTED'
+  if (blocks.some(({ isMissing }) => isMissing)) return 'MISSING'
+  // Once a topic is unblocked, its stranded records say nothing about the others.
+  if (strandedRecords > 0) return blocks.length === cutover.topics.length ? 'BYPASSED' : 'UNCONFIRMED'
+  return hadSteadyWriters && (state === 'PROMOTING' || state === 'COMPLETED') ? 'CONFIRMED' : 'UNCONFIRMED'
+}

@@ -27,20 +27,21 @@ const events: MirrorTopicEvent[] = [
   'peerReverses',
   'delete',
   'peerWithdraws',
+  'withdraw',
 ]
 
 /** One row per state, one word per event in the order above; "-" = refused. */
 const expected: Record<MirrorTopicState, string> = {
-  none: '- - - - - - ACTIVE - PENDING_SETUP_FOR_RESTORE PENDING_MIRROR - -',
-  ACTIVE: 'PAUSED - PENDING_STOPPED - STOPPED FAILED - PENDING_SYNCHRONIZE - - none -',
-  PAUSED: 'same ACTIVE PENDING_STOPPED - STOPPED FAILED - - - - none -',
-  PENDING_SYNCHRONIZE: 'hold unhold - PENDING_STOPPED STOPPED FAILED - - - - none ACTIVE',
-  PENDING_STOPPED: '- - same STOPPED STOPPED FAILED - - - - none ACTIVE',
-  PENDING_MIRROR: '- - - active-or-paused as-before FAILED - - PENDING_SETUP_FOR_RESTORE - none -',
-  PENDING_SETUP_FOR_RESTORE: '- - - PENDING_RESTORE as-before FAILED - - - PENDING_MIRROR none -',
-  PENDING_RESTORE: '- - - active-or-paused STOPPED FAILED - - - - none -',
-  FAILED: '- failed-from - - STOPPED - - - PENDING_RESTORE - none -',
-  STOPPED: '- - already-stopped - already-stopped - - - PENDING_SETUP_FOR_RESTORE PENDING_MIRROR same -',
+  none: '- - - - - - ACTIVE - PENDING_SETUP_FOR_RESTORE PENDING_MIRROR - - -',
+  ACTIVE: 'PAUSED - PENDING_STOPPED - STOPPED FAILED - PENDING_SYNCHRONIZE - - none - -',
+  PAUSED: 'same ACTIVE PENDING_STOPPED - STOPPED FAILED - - - - none - -',
+  PENDING_SYNCHRONIZE: 'hold unhold - PENDING_STOPPED STOPPED FAILED - - - - none ACTIVE -',
+  PENDING_STOPPED: '- - same STOPPED STOPPED FAILED - - - - none ACTIVE ACTIVE',
+  PENDING_MIRROR: '- - - active-or-paused as-before FAILED - - PENDING_SETUP_FOR_RESTORE - none - -',
+  PENDING_SETUP_FOR_RESTORE: '- - - PENDING_RESTORE as-before FAILED - - - PENDING_MIRROR none - -',
+  PENDING_RESTORE: '- - - active-or-paused STOPPED FAILED - - - - none - -',
+  FAILED: '- failed-from - - STOPPED - - - PENDING_RESTORE - none - -',
+  STOPPED: '- - already-stopped - already-stopped - - - PENDING_SETUP_FOR_RESTORE PENDING_MIRROR same - -',
 }
 
 for (const state of states)

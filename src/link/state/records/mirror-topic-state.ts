@@ -7,7 +7,8 @@ export type MirrorTopicState = MirrorState | 'none'
 /**
  * What can happen to a mirror topic. `caughtUp` and `fail` come from the engine, the rest is asked for by somebody.
  * `peerReverses`: the cluster that mirrors this topic turns the direction round;
- * `peerWithdraws`: the source of a reverse is to stay it.
+ * `peerWithdraws`: the source of a reverse is to stay it;
+ * `withdraw`: a cutover is rolled back before its promote is decided.
  */
 export type MirrorTopicEvent =
   | 'create'
@@ -21,6 +22,7 @@ export type MirrorTopicEvent =
   | 'restore'
   | 'peerReverses'
   | 'peerWithdraws'
+  | 'withdraw'
   | 'delete'
 
 /** What one (state, event) pair leads to; a pair that is not in the table is refused. */
@@ -79,6 +81,7 @@ export const mirrorTopicTable = {
     promote: same,
     /** Of a reverse that is not decided yet. */
     peerWithdraws: to('ACTIVE'),
+    withdraw: to('ACTIVE'),
     caughtUp: to('STOPPED'),
     failover: to('STOPPED'),
     fail: to('FAILED'),

@@ -3,6 +3,7 @@
  * ACL that matches no client. Every link that reads this source, from any cluster, recognizes the block by its markers.
  */
 
+import type { CutoverTopic } from '../../api/cutover-api.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 
@@ -42,8 +43,16 @@ export const markerOf = (acl: AclBinding): AclBinding => ({
   permissionType: DENY,
 })
 
-export function withoutWriteBlocks(acls: readonly AclBinding[]): readonly AclBinding[] {
+/** `recorded` are the link's own blocks. They are recognized even if a tool at the source has deleted their markers. */
+export function withoutWriteBlocks(
+  acls: readonly AclBinding[],
+  recorded: readonly CutoverTopic[] = [],
+): readonly AclBinding[] {
   const blocks = new Set<string>()
+  for (const { sourceTopic, createsDeny, createsAllow } of recorded) {
+    if (createsDeny) blocks.add(aclText(denyWrites(sourceTopic)))
+    if (createsAllow) blocks.add(aclText(allowEveryone(sourceTopic)))
+  }
   for (const acl of acls) {
     if (acl.principal !== MARKER_PRINCIPAL || !acl.resourceName.startsWith(MARKER_PREFIX)) continue
     const topic = acl.resourceName.slice(MARKER_PREFIX.length)

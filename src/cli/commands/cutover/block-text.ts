@@ -1,0 +1,22 @@
+/** What the CLI says about the write block of a cutover. Each sentence claims only what the node has seen. */
+import type { CutoverData } from '../../../rest/schemas/cutover.ts'
+
+type Cutover = Pick<CutoverData, 'write_block' | 'blocks_writes'>
+
+const SENTENCES: Readonly<Record<CutoverData['write_block'], string>> = {
+  NONE: '',
+  PENDING: 'The write block is being created.',
+  CONFIRMED: 'Writes stay blocked at the source.',
+  UNCONFIRMED:
+    'The DENY ACL stays at the source, but there is no evidence that it binds the producers. ' +
+    'It does not apply to super users or IAM identities.',
+  BYPASSED: 'The DENY ACL stays at the source, but a producer bypasses it.',
+  MISSING: 'The write block has vanished from the source.',
+  UNKNOWN: 'The write block could not be checked at the source.',
+  LIFTING: 'The write block is being lifted.',
+  LIFTED: 'The write block is lifted.',
+}
+
+/** Empty for a cutover without a block. An older node does not report the state of the block. */
+export const blockText = ({ write_block: state, blocks_writes: wasRequested }: Cutover): string =>
+  SENTENCES[state] ?? (wasRequested ? SENTENCES.UNKNOWN : '')
