@@ -27,6 +27,14 @@ export const TOPICS: Readonly<Record<string, number>> = {
   'shipping.events': 2,
 }
 
+/** Properties of nodes at which a cutover can block writes. */
+export const OPEN_AUTHORIZER: Readonly<Record<string, string>> = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+  'group.initial.rebalance.delay.ms': '0',
+  'offsets.topic.num.partitions': '2',
+}
+
 const entries = (configs: Readonly<Record<string, string>>) =>
   Object.entries(configs).map(([name, value]) => ({ name, value }))
 

@@ -1,6 +1,8 @@
 /** What wants an operator's attention, the worst first; read from links as the node tells them. Pure; the overview and the title show it. */
 
 import type { NodeData } from '../../rest/schemas/clusters.ts'
+import type { CutoverSummaryData } from '../../rest/schemas/cutover-status.ts'
+import { hasEnded } from '../../rest/schemas/cutover-text.ts'
 import type { LinkHealthReason } from '../../rest/schemas/health.ts'
 import { linkHealthOf } from '../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
@@ -47,6 +49,9 @@ const WORDS: Readonly<Record<string, string>> = {
   NOT_CAUGHT_UP: 'catching up',
 }
 
+/** The tabs that explain a cause. The others are a filter of the link's mirrors. */
+const TABS: Readonly<Record<string, string>> = { TASK_FAILING: '/tasks', CUTOVER_IN_PROGRESS: '/cutover' }
+
 const LINK_ERRORS: Readonly<Record<string, string>> = { FAILED: 'has failed', UNAVAILABLE: 'is unavailable' }
 
 /** A choice in the table of mirrors beside their statuses and the codes of reasons: ACTIVE, but not healthy. */
@@ -57,11 +62,19 @@ export function problemsOf(links: readonly LinkData[], nodes: readonly NodeData[
   return found.sort((a, b) => Number(a.tone === 'warn') - Number(b.tone === 'warn'))
 }
 
+export const runningCutover = ({ cutover }: LinkData): CutoverSummaryData | undefined =>
+  cutover && !hasEnded(cutover) ? cutover : undefined
+
 /** The badge of a link: its state, in the colour of its health. */
 export function linkStatus(link: LinkData): { readonly value: string; readonly text: string } {
   const { link_state: state } = link
   const [worst] = linkHealthOf(link).reasons
   if (!worst || (state !== 'ACTIVE' && state !== 'PAUSED')) return { value: state, text: statusWords(state) }
+  if (worst.code === 'CUTOVER_IN_PROGRESS')
+    return {
+      value: 'WARNING',
+      text: link.cutover?.blocked_since_ms ? 'cutover with write block' : statusWords(worst.code),
+    }
   const detail =
     worst.code === 'MIRROR_FAILED' ? `${counted(worst.mirror_count, 'mirror')} failed` : healthText(worst.health)
   return {
@@ -83,7 +96,7 @@ function problemOf(link: LinkData, reason: LinkHealthReason): Problem {
       detail: `${link.link_error}: ${message}${affected(link, count)}`,
       sinceMs: link.link_error_time_ms,
     }
-  const href = code === 'TASK_FAILING' ? `${common.href}/tasks` : `${common.href}?status=${code}`
+  const href = common.href + (TABS[code] ?? `?status=${code}`)
   if (count === 0) return { ...common, href, title: `Link "${name}": ${statusWords(code)}`, detail: message }
   const title = `Link "${name}": ${counted(count, 'mirror')} ${WORDS[code] ?? statusWords(code)}`
   // A cause that all share is stated once.

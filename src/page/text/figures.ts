@@ -46,3 +46,10 @@ export const counted = (count: number, what: string): string =>
 
 /** PENDING_STOPPED → pending stopped */
 export const statusWords = (status: string): string => status.toLowerCase().replaceAll('_', ' ')
+
+const NAMES_SHOWN = 20
+
+/** "a, b, c", or the first names and the number of others. */
+export const namesText = (names: readonly string[]): string =>
+  names.slice(0, NAMES_SHOWN).join(', ') +
+  (names.length > NAMES_SHOWN ? ` and ${plain.format(names.length - NAMES_SHOWN)} more` : '')

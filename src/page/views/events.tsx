@@ -9,7 +9,7 @@ import { Moment } from '../parts/moment.tsx'
 import { Status } from '../parts/status.tsx'
 import { counted, statusWords } from '../text/figures.ts'
 
-const KINDS = ['state', 'link', 'task'] as const
+const KINDS = ['state', 'link', 'task', 'cutover'] as const
 
 type StateEvent = Extract<HeardEvent, { type: 'state' }>
 
@@ -44,6 +44,13 @@ function textOf(event: HeardEvent): EventText {
         href: `${linkHref(event.link_name)}/tasks`,
         status: event.state,
         text: event.errors.map(({ error_message: message }) => message).join('; '),
+      }
+    case 'cutover':
+      return {
+        subject: `Cutover (${event.link_name})`,
+        href: `${linkHref(event.link_name)}/cutover`,
+        status: event.state,
+        text: event.message,
       }
     default:
       return { subject: '', href: undefined, status: event.type, text: event.type === 'missed' ? event.message : '' }
@@ -126,7 +133,7 @@ export function EventsView() {
           {KINDS.map(kind => (
             <label key={kind} class="check">
               <input type="checkbox" checked={kinds.value.has(kind)} onClick={() => toggle(kind)} />
-              {{ state: 'Mirrors', link: 'Links', task: 'Tasks' }[kind]}
+              {{ state: 'Mirrors', link: 'Links', task: 'Tasks', cutover: 'Cutovers' }[kind]}
             </label>
           ))}
           <span class="muted" role="status">

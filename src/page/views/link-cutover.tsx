@@ -1,31 +1,51 @@
-/** The cutover readiness report of a link. The check queries the source, so it runs on opening and on request. */
+/** A link's Cutover tab: its last cutover, and the readiness of the topics that are still mirrored. */
 import { useSignal } from '@preact/signals'
-import type { ReadinessData } from '../../rest/schemas/cutover.ts'
-import { call } from '../api/api-client.ts'
+import type { CutoverData, ReadinessData } from '../../rest/schemas/cutover.ts'
+import { hasEnded } from '../../rest/schemas/cutover-text.ts'
+import type { LinkData } from '../../rest/schemas/links.ts'
+import { StartCutover } from '../actions/start-cutover.tsx'
+import { ApiError, call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'
+import { runningCutover } from '../live/problems.ts'
 import { Button } from '../parts/button.tsx'
 import { useLoaded } from '../parts/loaded.ts'
-import { Moment } from '../parts/moment.tsx'
-import { Failure, Nothing, Notice } from '../parts/notice.tsx'
-import { Status } from '../parts/status.tsx'
-import { counted } from '../text/figures.ts'
+import { Failure, Nothing } from '../parts/notice.tsx'
+import { ReadinessReport } from '../parts/readiness-report.tsx'
+import { CutoverGroups } from './cutover-groups.tsx'
+import { CutoverProgress } from './cutover-progress.tsx'
 
-const FINDINGS_SHOWN = 5
+const REFRESH_MS = 1000
 
-const TITLES: Readonly<Record<string, string>> = {
-  mirrors: 'Mirror states',
-  lag: 'Lag',
-  producers: 'Live producers',
-  groups: 'Consumer groups',
-  transactions: 'Open transactions',
-  configs: 'Topic configs',
-  acls: 'ACLs',
-  users: 'Users',
+export function LinkCutover({ link }: { readonly link: LinkData }) {
+  const { link_name: name } = link
+  const { value, error, reload } = useLoaded(signal => lastCutover(name, signal), name, REFRESH_MS)
+  const cutover = value.value
+  if (cutover === undefined) return error.value ? <Failure error={error.value} /> : <Nothing>Loading…</Nothing>
+  const isRunning = runningCutover(link) !== undefined || (cutover !== null && !hasEnded(cutover))
+  const isFinished = cutover !== null && link.mirror_status_counts.every(each => each.mirror_status === 'STOPPED')
+  return (
+    <>
+      <Failure error={error.value} />
+      {cutover ? <CutoverProgress cutover={cutover} changed={reload} /> : null}
+      {cutover?.state === 'COMPLETED' ? <CutoverGroups key={cutover.start_time_ms} link={name} /> : null}
+      {isRunning || isFinished ? null : (
+        <Readiness key={`after ${cutover?.start_time_ms}`} link={name} begun={reload} />
+      )}
+    </>
+  )
 }
 
-export function LinkCutover({ link }: { readonly link: string }) {
+const lastCutover = (link: string, signal: AbortSignal): Promise<CutoverData | null> =>
+  call<CutoverData>('GET', linkPath(link, 'cutover'), { signal }).catch(error => {
+    if (error instanceof ApiError && error.status === 404) return null
+    throw error
+  })
+
+/** The check queries the source, so it runs only on opening and on request. */
+function Readiness({ link, begun }: { readonly link: string; readonly begun: () => Promise<void> }) {
   const typed = useSignal('')
   const request = useSignal({ pattern: '', count: 0 })
+  const isStarting = useSignal(false)
   const { pattern, count } = request.value
   const body = pattern === '' ? {} : { mirror_topic_name_pattern: pattern }
   const { value: report, error } = useLoaded(
@@ -39,6 +59,7 @@ export function LinkCutover({ link }: { readonly link: string }) {
   }
   return (
     <section class="stack tight" aria-label="Cutover readiness">
+      <h2>Readiness</h2>
       <form class="tools" onSubmit={submit}>
         <input
           class="filter"
@@ -50,55 +71,17 @@ export function LinkCutover({ link }: { readonly link: string }) {
         <Button type="submit" disabled={isChecking}>
           Check again
         </Button>
-        <span class="muted">
-          The check changes nothing. To migrate, use <code>lockstep cutover</code>.
-        </span>
+        <Button tone="primary" onClick={() => (isStarting.value = true)}>
+          Start cutover…
+        </Button>
+        <span class="muted">The check changes nothing.</span>
       </form>
       <Failure error={error.value} />
       {isChecking ? <Nothing>Loading…</Nothing> : null}
-      {report.value ? <Report report={report.value} /> : null}
+      {report.value ? <ReadinessReport report={report.value} /> : null}
+      {isStarting.value ? (
+        <StartCutover link={link} pattern={typed.value.trim()} begun={begun} close={() => (isStarting.value = false)} />
+      ) : null}
     </section>
-  )
-}
-
-function Report({ report }: { readonly report: ReadinessData }) {
-  const hasWarnings = report.checks.some(({ status }) => status === 'WARNING')
-  return (
-    <>
-      <Notice tone={report.ready ? (hasWarnings ? 'warn' : 'good') : 'bad'}>
-        <strong>
-          {report.ready ? `Ready for cutover${hasWarnings ? ', with warnings' : ''}.` : 'Not ready for cutover.'}
-        </strong>{' '}
-        Checked {counted(report.mirror_topic_names.length, 'topic')} at <Moment ms={report.checked_time_ms} />.
-      </Notice>
-      <ul class="card padded checks">
-        {report.checks.map(check => (
-          <Check key={check.name} check={check} />
-        ))}
-      </ul>
-    </>
-  )
-}
-
-function Check({ check: { name, status, findings } }: { readonly check: ReadinessData['checks'][number] }) {
-  const showsAll = useSignal(false)
-  const shown = showsAll.value ? findings : findings.slice(0, FINDINGS_SHOWN)
-  return (
-    <li>
-      <Status value={status} />
-      <div>
-        <strong>{TITLES[name] ?? name}</strong>
-        {shown.map(finding => (
-          <p key={`${finding.subject} ${finding.message}`} class={finding.status === 'FAILED' ? 'bad-text' : ''}>
-            <code>{finding.subject}</code>: {finding.message}
-          </p>
-        ))}
-        {shown.length < findings.length ? (
-          <Button tone="quiet" onClick={() => (showsAll.value = true)}>
-            Show all {counted(findings.length, 'finding')}
-          </Button>
-        ) : null}
-      </div>
-    </li>
   )
 }

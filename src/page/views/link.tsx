@@ -5,7 +5,7 @@ import type { LinkData } from '../../rest/schemas/links.ts'
 import { LinkActions } from '../actions/link-actions.tsx'
 import { links } from '../live/cluster-state.ts'
 import { followMirrors } from '../live/mirror-rows.ts'
-import { linkHref, linkStatus } from '../live/problems.ts'
+import { linkHref, linkStatus, runningCutover } from '../live/problems.ts'
 import { remoteOf } from '../live/remote-clusters.ts'
 import { CatchUpBar } from '../parts/catch-up.tsx'
 import { Moment } from '../parts/moment.tsx'
@@ -26,7 +26,7 @@ const TABS = [
   { tab: 'configuration', text: 'Configuration' },
   { tab: 'groups', text: 'Groups' },
   { tab: 'acls', text: 'ACLs' },
-  { tab: 'cutover', text: 'Cutover readiness' },
+  { tab: 'cutover', text: 'Cutover' },
 ] as const
 
 interface LinkViewProps {
@@ -45,6 +45,7 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
     ) : (
       <Notice tone="warn">Link "{name}" does not exist.</Notice>
     )
+  const cutover = runningCutover(link)
   return (
     <div class="stack">
       <div class="heading">
@@ -64,6 +65,11 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
           <strong>{link.link_error}</strong> since <Moment ms={link.link_error_time_ms} />: {link.link_error_message}
         </Notice>
       )}
+      {cutover && tab !== 'cutover' ? (
+        <Notice tone="warn">
+          {cutover.message} <a href={`${linkHref(name)}/cutover`}>Follow the cutover</a>
+        </Notice>
+      ) : null}
       <Figures link={link} />
       {link.link_mode === 'SOURCE' ? (
         <>
@@ -120,7 +126,7 @@ function Part({
     case 'acls':
       return <LinkAcls link={name} />
     case 'cutover':
-      return <LinkCutover key={name} link={name} />
+      return <LinkCutover key={name} link={link} />
     default:
       return <LinkMirrors key={name} link={name} status={status} />
   }

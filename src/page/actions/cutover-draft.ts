@@ -1,0 +1,42 @@
+/** The options of a cutover as they are typed, and the request that they make. Pure. */
+import type { CutoverBody } from '../../rest/schemas/cutover.ts'
+
+/** An empty text leaves the choice to the node. */
+export interface CutoverDraft {
+  readonly blockWrites: boolean
+  readonly strict: boolean
+  readonly allowsEveryone: string
+  readonly timeout: string
+  readonly quietPeriod: string
+}
+
+export const EMPTY_DRAFT: CutoverDraft = {
+  blockWrites: false,
+  strict: false,
+  allowsEveryone: '',
+  timeout: '',
+  quietPeriod: '',
+}
+
+const msOf = (seconds: string): number | undefined =>
+  seconds.trim() === '' ? undefined : Math.ceil(Number(seconds) * 1000)
+
+export function draftProblem({ timeout, quietPeriod }: CutoverDraft): string | undefined {
+  const [timeoutMs, quietMs] = [msOf(timeout), msOf(quietPeriod)]
+  if ([timeoutMs, quietMs].some(ms => ms !== undefined && !(ms > 0 && Number.isFinite(ms))))
+    return 'The timeout and the quiet period must be positive numbers of seconds.'
+  return timeoutMs && quietMs && quietMs >= timeoutMs ? 'The timeout must be longer than the quiet period.' : undefined
+}
+
+export function cutoverBody(draft: CutoverDraft, pattern: string): CutoverBody {
+  const { blockWrites, strict, allowsEveryone } = draft
+  const [timeoutMs, quietMs] = [msOf(draft.timeout), msOf(draft.quietPeriod)]
+  return {
+    block_writes: blockWrites,
+    strict,
+    ...(pattern !== '' && { mirror_topic_name_pattern: pattern }),
+    ...(blockWrites && allowsEveryone !== '' && { source_allows_everyone: allowsEveryone === 'true' }),
+    ...(timeoutMs !== undefined && { timeout_ms: timeoutMs }),
+    ...(quietMs !== undefined && { quiet_period_ms: quietMs }),
+  }
+}

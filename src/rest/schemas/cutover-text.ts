@@ -1,0 +1,33 @@
+/** Reads cutovers for the CLI and the web UI. It imports only types, so it adds nothing to a bundle. */
+import type { CutoverData } from './cutover.ts'
+import type { CutoverGroupData } from './cutover-status.ts'
+
+export const hasEnded = ({ state }: { readonly state: string }): boolean =>
+  state === 'COMPLETED' || state === 'ROLLED_BACK'
+
+/** A consumer that uses `assign()` commits without being a member. */
+export function resumedText({ resumed, has_members: hasMembers }: CutoverGroupData): string {
+  if (resumed === null) return 'unknown'
+  return resumed ? `resumed${hasMembers ? '' : ', no members'}` : 'not resumed'
+}
+
+type Cutover = Pick<CutoverData, 'write_block' | 'blocks_writes'>
+
+/** Each sentence claims only what the node has seen. */
+const SENTENCES: Readonly<Record<CutoverData['write_block'], string>> = {
+  NONE: '',
+  PENDING: 'The write block is being created.',
+  CONFIRMED: 'Writes stay blocked at the source.',
+  UNCONFIRMED:
+    'The DENY ACL stays at the source, but there is no evidence that it binds the producers. ' +
+    'It does not apply to super users or IAM identities.',
+  BYPASSED: 'The DENY ACL stays at the source, but a producer bypasses it.',
+  MISSING: 'The write block has vanished from the source.',
+  UNKNOWN: 'The write block could not be checked at the source.',
+  LIFTING: 'The write block is being lifted.',
+  LIFTED: 'The write block is lifted.',
+}
+
+/** Empty for a cutover without a block. An older node does not report the state of the block. */
+export const blockText = ({ write_block: state, blocks_writes: wasRequested }: Cutover): string =>
+  SENTENCES[state] ?? (wasRequested ? SENTENCES.UNKNOWN : '')
