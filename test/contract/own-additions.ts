@@ -106,6 +106,11 @@ export const cutover = item('KafkaCutover', {
 
 export const unblocked = item('KafkaCutoverUnblock', { unblocked_topics: many(filled), blocked_topics: many(filled) })
 
+export const cutoverGroups = listOf(
+  'KafkaCutoverGroupList',
+  item('KafkaCutoverGroup', { group_id: text, resumed: orNull(flag), lag: orNull(whole), problem: orNull(filled) }),
+)
+
 export const secretKeyReset = fields({
   key_id: text,
   unreadable_secrets: many(fields({ link_name: text, name: text })),

@@ -23,6 +23,7 @@ export const QUICK_SET: readonly string[] = [
   'failback/restore',
   'failback/reverse',
   'interfaces/command-results',
+  'interfaces/cutover-command',
   'interfaces/rest-contract-plain',
   'storage/faults',
 ]
@@ -102,6 +103,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'storage/log-java',
   'storage/log-kafka',
   'storage/metadata-java',
+  'web-ui/page-cutover',
   'web-ui/page-login',
   'web-ui/page-mirrors',
   'web-ui/page-pair',

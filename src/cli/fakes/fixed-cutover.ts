@@ -7,6 +7,7 @@ const completed = {
   blocks_writes: true,
   write_block: 'CONFIRMED',
   blocked_topics: ['orders'],
+  start_time_ms: 1_796_020_760_000,
   time_without_writers_ms: 3200,
   stranded_records: 0,
   warnings: [],
@@ -24,6 +25,14 @@ export const FIXED_CUTOVER: Readonly<Record<string, unknown>> = {
     ],
   },
   'POST /links/west/cutover': completed,
+  'GET /links/west/cutover': completed,
+  'GET /links/west/cutover/groups': {
+    data: [
+      { group_id: 'billing', resumed: true, has_members: true, lag: 12, problem: null },
+      { group_id: 'reports', resumed: false, has_members: false, lag: 2387, problem: null },
+      { group_id: 'search', resumed: null, has_members: null, lag: null, problem: 'no response within 3000 ms' },
+    ],
+  },
   'POST /links/west/cutover:unblock': {
     link_name: 'west',
     unblocked_topics: ['orders'],

@@ -63,6 +63,7 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
     ...asking('cutover --link west --unblock'),
     ...read(
       'cutover --link west --dry-run',
+      'cutover --link west --status',
       'cutover --link west --abort',
       'cutover --link west --quiet-period 30s --timeout 4s',
     ),

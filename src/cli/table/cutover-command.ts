@@ -24,6 +24,7 @@ export const CUTOVER_COMMAND: CommandRow = {
       text: 'time without writes and commits (default: 10s, or from 1s if the block stops steady producers)',
     },
     { flags: '--timeout <time>', text: 'roll back if the promote is not decided by then (default: 2m)' },
+    { flags: '--status', text: "only show the link's last cutover and, after a success, its groups" },
     { flags: '--abort', text: "roll back the link's cutover and lift the write block" },
     {
       flags: '--unblock',
@@ -31,6 +32,10 @@ export const CUTOVER_COMMAND: CommandRow = {
     },
     FORCE,
   ],
-  examples: ['cutover --link west --dry-run -o json', 'cutover --link west --block-writes'],
+  examples: [
+    'cutover --link west --dry-run -o json',
+    'cutover --link west --block-writes',
+    'cutover --link west --status',
+  ],
   load: async () => (await import('../commands/cutover/cutover.ts')).cutOver,
 }

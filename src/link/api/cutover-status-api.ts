@@ -5,12 +5,14 @@ export interface CutoverSummary {
   readonly state: CutoverState
   readonly topics: readonly string[]
   readonly startTimeMs: number
-  /** The cutover rolls back at this time unless its promote has begun. Null once that no longer applies. */
+  /** The cutover rolls back at this time unless its promote is decided. Null once that no longer applies. */
   readonly deadlineMs: number | null
-  /** Since when the unfinished cutover blocks producers at the source. Null if it does not, or has ended. */
+  /** When the unfinished cutover set its write block. Null if it has set none, or has ended. */
   readonly blockedSinceMs: number | null
   /** How long that has lasted, by the node's clock, or 0. */
   readonly blockedMs: number
+  /** The mirror topics with a write block at the source, including those of earlier cutovers. */
+  readonly blockedTopics: readonly string[]
   readonly rollbackReason: string | null
   /** The same in sentences, for the operator. */
   readonly message: string

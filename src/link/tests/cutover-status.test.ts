@@ -20,7 +20,7 @@ async function run(world: EngineWorld, seconds: number): Promise<void> {
 async function draining(request = blocking): Promise<EngineWorld> {
   const world = await mirroring()
   await world.engine.cutovers.begin('west', { ...request, quietPeriodMs: 100_000 })
-  await run(world, 2)
+  await run(world, 8)
   return world
 }
 
@@ -33,10 +33,12 @@ test('a link shows the state, topics, block and deadline of its cutover, and is 
     ['DRAINING', ['orders'], cutover.startTimeMs + 120_000],
   )
   equal(cutover.blockedMs, world.clock.nowMs() - cutover.blockedSinceMs)
-  match(cutover.message, /^The cutover of orders is DRAINING\. It has blocked producers .* It rolls back at .* UTC/)
+  match(cutover.message, /^The cutover of orders is DRAINING\. It set a write block .* It rolls back at .* UTC/)
   deepEqual([health.level, health.reasons.map(({ code }) => code)], ['DEGRADED', ['CUTOVER_IN_PROGRESS']])
   const [row] = await world.engine.alterMirrors('west', 'failover', { selection, validateOnly: true })
   match(row?.warnings?.join() ?? '', /part of a cutover that is DRAINING/)
+  const { ready, checks } = await world.engine.cutovers.check('west', blocking)
+  deepEqual([ready, checks[0]?.findings], [false, [{ status: 'FAILED', subject: 'west', message: cutover.message }]])
 
   await world.engine.cutovers.abort('west')
   await run(world, 1)
@@ -55,13 +57,16 @@ test('each state of a cutover is an event, and another change of the link is non
   const states: string[] = []
   world.engine.events.subscribe(({ event }) => event.type === 'cutover' && states.push(event.cutover.state))
   await world.engine.cutovers.begin('west', blocking)
-  await run(world, 15)
+  await run(world, 20)
   deepEqual([...new Set(states)], ['PREPARING', 'BLOCKING', 'DRAINING', 'PROMOTING', 'COMPLETED'])
   states.length = 0
   const change = { name: 'consumer.offset.sync.ms', operation: 'SET', value: '7000' } as const
   await world.engine.alterLinkConfigs('west', [change], { validateOnly: false })
   deepEqual(states, [])
   deepEqual(link(world).health.reasons, [])
+  match(link(world).cutover?.message ?? '', /COMPLETED\. The source has a write block on orders\.$/)
+  await world.engine.cutovers.unblock('west', { topics: undefined, validateOnly: false })
+  deepEqual([states, link(world).cutover?.blockedTopics], [['COMPLETED'], []])
 })
 
 test('a link cannot be deleted until the write block of its cutover is lifted', async () => {
@@ -87,7 +92,8 @@ test('a link whose source is lost during a cutover can be deleted after a failov
   const failover = world.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
   await run(world, 10)
   await failover
-  await world.engine.deleteLink('west', forced)
+  const { warnings } = await world.engine.deleteLink('west', forced)
+  match(warnings.join(), /write block on orders stays at the source/)
   deepEqual(world.engine.listLinks(), [])
 })
 
@@ -96,7 +102,7 @@ test('after a cutover, each synced group shows whether it has resumed, and its l
   await rejects(world.engine.listCutoverGroups('west'), /no cutover/)
   for (const group of ['assigned', 'joined', 'waiting']) commitAtSource(world, group, { 'orders/0': 7, 'orders/1': 4 })
   await world.engine.cutovers.begin('west', blocking)
-  await run(world, 15)
+  await run(world, 20)
   const [assigned, joined] = [world.cluster.groups.get('assigned'), world.cluster.groups.get('joined')]
   ok(assigned && joined)
   for (const [place, offset] of assigned.offsets)

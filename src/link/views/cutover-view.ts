@@ -2,7 +2,7 @@
 import type { CutoverRecord } from '../api/cutover-api.ts'
 import type { CutoverSummary } from '../api/cutover-status-api.ts'
 import { listed } from '../api/errors.ts'
-import { isBeforePromote, isInProgress } from '../state/records/cutover-record.ts'
+import { blockedTopicsOf, isInProgress } from '../state/records/cutover-record.ts'
 
 export function cutoverSummary(cutover: CutoverRecord, nowMs: number): CutoverSummary {
   const { state, startTimeMs, rollbackReason, writesEndedMs } = cutover
@@ -11,21 +11,27 @@ export function cutoverSummary(cutover: CutoverRecord, nowMs: number): CutoverSu
     state,
     topics: cutover.topics.map(({ mirrorTopic }) => mirrorTopic),
     startTimeMs,
-    deadlineMs: isBeforePromote(cutover) ? cutover.deadlineMs : null,
+    deadlineMs: isInProgress(cutover) && state !== 'ROLLING_BACK' ? cutover.deadlineMs : null,
     blockedSinceMs: isBlocking ? writesEndedMs : null,
     blockedMs: isBlocking ? Math.max(0, nowMs - writesEndedMs) : 0,
+    blockedTopics: blockedTopicsOf(cutover),
     rollbackReason,
   }
-  return { ...facts, message: messageOf(facts) }
+  return { ...facts, message: messageOf(facts, cutover) }
 }
 
 /** The message contains no duration, so it changes only with the record. */
-function messageOf(facts: Omit<CutoverSummary, 'message'>): string {
-  const { state, topics, deadlineMs, blockedSinceMs, rollbackReason } = facts
+function messageOf(facts: Omit<CutoverSummary, 'message'>, { blocks }: CutoverRecord): string {
+  const { state, topics, deadlineMs, blockedSinceMs, blockedTopics, rollbackReason } = facts
+  const missing = blocks.filter(({ isMissing }) => isMissing).map(({ mirrorTopic }) => mirrorTopic)
   return [
     `The cutover of ${listed(topics)} is ${state}.`,
-    ...(blockedSinceMs === null ? [] : [`It has blocked producers at the source since ${utcText(blockedSinceMs)}.`]),
-    ...(deadlineMs === null ? [] : [`It rolls back at ${utcText(deadlineMs)} unless the promote has begun.`]),
+    ...(blockedSinceMs === null ? [] : [`It set a write block at the source at ${utcText(blockedSinceMs)}.`]),
+    ...(blockedSinceMs === null && blockedTopics.length > 0
+      ? [`The source has a write block on ${listed(blockedTopics)}.`]
+      : []),
+    ...(missing.length > 0 ? [`The write block on ${listed(missing)} has vanished from the source.`] : []),
+    ...(deadlineMs === null ? [] : [`It rolls back at ${utcText(deadlineMs)} unless the promote is decided.`]),
     ...(rollbackReason === null ? [] : [`Cause: ${rollbackReason}`]),
   ].join(' ')
 }

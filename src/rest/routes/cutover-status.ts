@@ -11,6 +11,7 @@ export const cutoverSummaryData = (summary: CutoverSummary): CutoverSummaryData 
   start_time_ms: summary.startTimeMs,
   deadline_ms: summary.deadlineMs,
   blocked_since_ms: summary.blockedSinceMs,
+  blocked_topics: [...summary.blockedTopics],
   rollback_reason: summary.rollbackReason,
   message: summary.message,
 })

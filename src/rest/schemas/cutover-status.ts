@@ -8,10 +8,12 @@ export const cutoverSummaryFields = {
   }),
   mirror_topic_names: Type.Array(Type.String()),
   start_time_ms: Type.Integer(),
-  /** The cutover rolls back at this time unless its promote has begun. Null once that no longer applies. */
+  /** The cutover rolls back at this time unless its promote is decided. Null once that no longer applies. */
   deadline_ms: nullable(Type.Integer()),
-  /** Since when the unfinished cutover blocks producers at the source. Null if it does not, or has ended. */
+  /** When the unfinished cutover set its write block. Null if it has set none, or has ended. */
   blocked_since_ms: nullable(Type.Integer()),
+  /** The mirror topics with a write block at the source, including those of earlier cutovers. */
+  blocked_topics: Type.Array(Type.String()),
   rollback_reason: nullable(Type.String()),
   /** The same in sentences. */
   message: Type.String(),

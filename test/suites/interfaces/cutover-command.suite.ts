@@ -71,10 +71,10 @@ test('a hangup leaves the cutover running and says so, and every view reports it
   match(stderr, /The node continues the cutover/)
 
   match((await run('cutover --link west --status')).stdout, /DRAINING.*audit-log.*Write Block.*Deadline +\d{4}-/s)
-  match((await run('link describe west')).stdout, /DEGRADED.*DRAINING.*blocked producers.*rolls back at/s)
+  match((await run('link describe west')).stdout, /DEGRADED.*DRAINING.*set a write block.*rolls back at/s)
   const dry = await run('cutover --link west --dry-run')
   equal(dry.status, 3)
-  match(dry.stdout, /FAILED.*audit-log is DRAINING.*blocked producers/)
+  match(dry.stdout, /FAILED.*audit-log is DRAINING.*set a write block/)
   match((await run('link delete west --fail-over-mirrors')).stderr, /would leave its write block/)
   const metrics = String((await world.node.rest.request('GET', '/metrics')).body)
   match(metrics, /^lockstep_cutover_state\{link="west",state="DRAINING"\} 1$/m)

@@ -229,6 +229,7 @@ test('a cutover is checked, begun, described, aborted and unblocked', { skip }, 
   await ask({ method: 'POST', path: `${path}:check`, body }, 200, own.readiness)
   await eventually(() => ask({ method: 'POST', path, body }, 200, own.cutover))
   await read(path, own.cutover)
+  await read(`${path}/groups`, own.cutoverGroups)
   await ask({ method: 'DELETE', path }, 200, own.cutover)
   await eventually(() => ask({ method: 'POST', path: `${path}:unblock`, body: {} }, 200, own.unblocked))
 })

@@ -1,10 +1,10 @@
 /** Prints the readiness report and the result of a cutover. */
 import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
+import { blockText } from '../../../rest/schemas/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printRows, printText, printWarnings } from '../../output.ts'
 import { counted, timeText } from '../../words.ts'
-import { blockText } from './block-text.ts'
 
 const FINDINGS_SHOWN = 5
 

@@ -5,16 +5,19 @@ import { linkPath } from '../../../admin/resource-paths.ts'
 import { isAway, RestFailure } from '../../../admin/rest-failure.ts'
 import type { RetryOptions } from '../../../admin/retry-while-away.ts'
 import type { CutoverBody, CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
+import { hasEnded } from '../../../rest/schemas/cutover-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { Interrupted, PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
 import { plain } from '../../output.ts'
 import { ProgressLines } from '../../progress-lines.ts'
+import { wrapText } from '../../text-width.ts'
 import { UsageError } from '../../usage-error.ts'
-import { counted } from '../../words.ts'
+import { counted, dateText } from '../../words.ts'
 import { acrossOutages } from './across-outages.ts'
 import { printCutover, printReadiness } from './cutover-output.ts'
+import { printStatus } from './status.ts'
 import { unblock } from './unblock.ts'
 
 interface Options {
@@ -27,6 +30,7 @@ interface Options {
   readonly sourceAllowsEveryone?: string
   readonly quietPeriod?: string
   readonly timeout?: string
+  readonly status?: boolean
   readonly abort?: boolean
   readonly unblock?: boolean
   readonly force?: boolean
@@ -36,19 +40,20 @@ const POLL_MS = 200
 /** How long the command waits for an unreachable node, or for a promote or rollback that makes no progress. */
 const STALL_MS_MAX = 300_000
 const CONTINUES = 'The node continues the cutover. Run the command again to follow it.'
+const MAY_CONTINUE = 'The node continues the cutover unless it has ended. Check lockstep cutover --status.'
 
 const pathOf = ({ link }: Options): string => `${linkPath(link)}/cutover`
-const hasEnded = ({ state }: CutoverData): boolean => state === 'COMPLETED' || state === 'ROLLED_BACK'
 
 export const cutOver: CommandAction<Options> = async (context, topics, options) => {
   const body = bodyOf(topics, options)
+  if (options.status) return await printStatus(context, options.link)
   if (options.unblock) return await unblock(context, topics, options)
   if (options.abort) return await abort(context, options)
   await checkAndConfirm(context, body, options)
   if (options.dryRun) return
-  await context.terminal.interruptible(async signal => {
+  await steering(context, async ({ signal, lines }) => {
     const begun = await begin(context, body, { ...options, signal })
-    const cutover = await follow(context, begun, signal)
+    const cutover = await follow(context, begun, { signal, lines })
     printCutover(context, cutover)
     const stranded = cutover.stranded_records
     if (cutover.state === 'ROLLED_BACK') throw new (signal.aborted ? Interrupted : Error)(rollbackText(cutover))
@@ -59,6 +64,30 @@ export const cutOver: CommandAction<Options> = async (context, topics, options) 
     throw new PartlyFailed(`${amount} reached the source after the promote. Check lockstep mirror list.`)
   })
 }
+
+interface Steering {
+  /** Aborted by Ctrl-C or SIGTERM. */
+  readonly signal: AbortSignal
+  readonly lines: ProgressLines
+}
+
+/** Reports an interrupt at once, because a SIGKILL may follow it, and any forced exit. */
+function steering({ terminal }: CommandContext, work: (steering: Steering) => Promise<void>): Promise<void> {
+  const lines = new ProgressLines(terminal)
+  return terminal.interruptible(
+    signal => {
+      signal.addEventListener('abort', () => {
+        lines.end()
+        terminal.err('Rolling back, unless the promote has begun. Press Ctrl-C again to exit now.\n')
+      })
+      return work({ signal, lines })
+    },
+    wrapText(MAY_CONTINUE, terminal.columns()),
+  )
+}
+
+const printNotice = ({ terminal }: CommandContext, text: string): void =>
+  terminal.err(`${wrapText(text, terminal.columns())}\n`)
 
 const retryOptions = ({ terminal }: CommandContext, signal?: AbortSignal): RetryOptions => ({
   deadlineMs: performance.now() + STALL_MS_MAX,
@@ -79,8 +108,10 @@ function begin(
       throw error
     })
   return acrossOutages(request, retryOptions(context, signal)).catch(error => {
-    if (error !== signal.reason) throw error
-    throw new Interrupted('The cutover may have begun. Run the command with --abort to roll it back.')
+    const mayHaveBegun = 'The cutover may have begun. Run the command with --abort to roll it back.'
+    if (error === signal.reason) throw new Interrupted(mayHaveBegun)
+    if (!(error instanceof RestFailure && error.status < 500)) printNotice(context, mayHaveBegun)
+    throw error
   })
 }
 
@@ -91,11 +122,18 @@ async function check(
   options: Options,
 ): Promise<{ last?: CutoverData | undefined; report?: ReadinessData }> {
   const reportNow = () => context.rest.post<ReadinessData>(`${pathOf(options)}:check`, { body })
-  if (options.dryRun) return { report: await reportNow() }
+  let isReported = false
+  const lastNow = async (): Promise<CutoverData | undefined> => {
+    const last = await lastCutover(context, options)
+    if (last?.state === 'ROLLED_BACK' && !isReported) printNotice(context, earlierRollbackText(last))
+    isReported = true
+    return last
+  }
+  if (options.dryRun) return { last: await lastNow(), report: await reportNow() }
   // A wrong URL fails at once.
   await context.rest.clusterId()
   return await acrossOutages(async isSettling => {
-    const last = await lastCutover(context, options)
+    const last = await lastNow()
     if (last && !hasEnded(last)) return { last }
     const report = await reportNow()
     return report.ready || !isSettling ? { last, report } : undefined
@@ -108,7 +146,7 @@ async function checkAndConfirm(context: CommandContext, body: CutoverBody, optio
   // A repeated command prints the result of the first.
   const promoted = new Set(last?.topics.map(topic => topic.mirror_topic_name))
   const isRepeated = (body.mirror_topic_names ?? []).every(name => promoted.has(name))
-  if (last?.state === 'COMPLETED' && isRepeated && report.mirror_topic_names.length === 0) return
+  if (!options.dryRun && last?.state === 'COMPLETED' && isRepeated && report.mirror_topic_names.length === 0) return
   if (context.format === 'human' || options.dryRun || !report.ready) printReadiness(context, report)
   if (!report.ready) throw new PartlyFailed(`Link "${options.link}" is not ready for a cutover. Nothing was changed.`)
   const action = options.blockWrites ? 'Block writes at the source' : 'Wait until producers have stopped'
@@ -129,33 +167,38 @@ async function abort(context: CommandContext, options: Options): Promise<void> {
   const aborted = await context.rest.delete<CutoverData>(pathOf(options))
   if (aborted.state === 'PROMOTING' || aborted.state === 'COMPLETED')
     throw new Error(`The cutover is ${aborted.state}, and a promote cannot be rolled back.${unblockHint(aborted)}`)
-  const cutover = await follow(context, aborted)
-  printCutover(context, cutover)
-  context.terminal.err(`${rollbackText(cutover)}\n`)
+  await steering(context, async steered => {
+    const cutover = await follow(context, aborted, steered)
+    printCutover(context, cutover)
+    context.terminal.err(`${rollbackText(cutover)}\n`)
+  })
 }
 
 /** Polls through restarts of the node. After Ctrl-C, each poll is an abort. */
 async function follow(
-  { rest, terminal }: CommandContext,
+  context: CommandContext,
   begun: CutoverData,
-  interrupt?: AbortSignal,
+  { signal: interrupt, lines }: Steering,
 ): Promise<CutoverData> {
+  const { rest } = context
   const path = pathOf({ link: begun.link_name })
-  const lines = new ProgressLines(terminal)
   let cutover = begun
   let progressMs = performance.now()
   const isStalled = () => performance.now() - progressMs > STALL_MS_MAX
   while (!hasEnded(cutover)) {
     try {
       const before = statusText(cutover)
-      cutover = await (interrupt?.aborted ? rest.delete<CutoverData>(path) : rest.get<CutoverData>(path))
+      cutover = await (interrupt.aborted ? rest.delete<CutoverData>(path) : rest.get<CutoverData>(path))
       if (cutover.state === 'DRAINING' || statusText(cutover) !== before) progressMs = performance.now()
       lines.show([{ name: 'cutover', text: statusText(cutover) }])
     } catch (error) {
-      if (!isAway(error) || isStalled()) throw error
+      if (!isAway(error) || isStalled()) {
+        printNotice(context, MAY_CONTINUE)
+        throw error
+      }
       lines.show([{ name: 'cutover', text: 'The node is unavailable. A write block stays until it returns.' }])
     }
-    if (interrupt?.aborted && cutover.state === 'PROMOTING')
+    if (interrupt.aborted && cutover.state === 'PROMOTING')
       throw new Interrupted(`The promote has begun and cannot be rolled back. ${CONTINUES}`)
     if (isStalled()) throw new Error(`No progress in ${statusText(cutover)}. Check lockstep mirror list. ${CONTINUES}`)
     if (!hasEnded(cutover)) await delay(POLL_MS)
@@ -176,9 +219,14 @@ function rollbackText(cutover: CutoverData): string {
   return `The cutover was rolled back${lifted}.${unblockHint(cutover)} Cause: ${plain(cutover.rollback_reason ?? '')}`
 }
 
+const earlierRollbackText = ({ start_time_ms: startMs, rollback_reason: reason }: CutoverData): string =>
+  `Warning: The previous cutover, started at ${dateText(startMs)} UTC, was rolled back. Cause: ${plain(reason ?? '')}`
+
 function bodyOf(topics: readonly string[], options: Options): CutoverBody {
   const { pattern, sourceAllowsEveryone: allows, maxLag, quietPeriod, timeout } = options
   if (topics.length > 0 && pattern !== undefined) throw new UsageError('give topic names or --pattern, not both')
+  if (options.status && (options.abort || options.unblock))
+    throw new UsageError('--status cannot be combined with --abort or --unblock')
   if (options.abort && options.dryRun) throw new UsageError('--abort cannot be combined with --dry-run')
   if (options.unblock && (options.abort || options.blockWrites || pattern !== undefined))
     throw new UsageError('--unblock cannot be combined with --abort, --block-writes or --pattern')

@@ -28,11 +28,12 @@ import {
 } from '../../runtime/operation-context.ts'
 import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { runningCutoverText } from '../../views/cutover-view.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
-import { CutoverFailure, type CutoverLink, cutoverQueue, hasBegunToStop } from './cutover-link.ts'
+import { CutoverFailure, type CutoverLink, cutoverQueue, finding, hasBegunToStop } from './cutover-link.ts'
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
 import { Drain } from './drain.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
@@ -109,7 +110,11 @@ export class Cutovers implements CutoversApi {
       groupOffsets: this.#engine.listGroupOffsets(name),
       topicConfigs,
     }
-    return await checkReadiness(checked, request)
+    const report = await checkReadiness(checked, request)
+    const message = runningCutoverText(desired.link(link.linkId)?.cutover)
+    if (message === undefined) return report
+    const inProgress = { name: 'cutover', status: 'FAILED' as const, findings: [finding('FAILED', name, message)] }
+    return { ...report, ready: false, checks: [inProgress, ...report.checks] }
   }
 
   async begin(name: string, request: CutoverRequest): Promise<CutoverView> {

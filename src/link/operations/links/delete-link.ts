@@ -28,14 +28,14 @@ export async function deleteLink(
 ): Promise<DeleteLinkReport> {
   await context.journal.certain()
   const link = requireLink(context, name)
-  const leftBlock = link.deletingSinceMs === undefined ? checkWriteBlock(context, link, options) : []
+  if (link.deletingSinceMs === undefined) checkWriteBlock(context, link, options)
   const open = openTopics(context, link)
   if (open.length > 0 && !options.force && link.deletingSinceMs === undefined)
     throw linkError('LINK_HAS_MIRRORS', { link: name, topics: open })
   const kept = context.desired.mirrorsOf(link.linkId).length
   const warnings =
     kept > 0 ? [`The history of ${kept} mirror topic(s) of link '${name}' is deleted. The topics are kept.`] : []
-  warnings.push(...leftBlock)
+  warnings.push(...writeBlockWarnings(context, link))
   const acls = context.desired.ownedAcls(link.linkId).length
   if (acls > 0) warnings.push(`${acls} ACL(s) that the link created are kept and no longer synced.`)
   const stranded = context.desired
@@ -59,18 +59,25 @@ export async function deleteLink(
  * Only the link can lift the write block of its unfinished cutover. The exception is a lost source, where the rollback
  * would never end: once none of the topics is a mirror, the operator can force the deletion, and gets a warning.
  */
-function checkWriteBlock(context: Context, link: LinkRecord, { force }: { force: boolean }): string[] {
+function checkWriteBlock(context: Context, link: LinkRecord, { force }: { force: boolean }): void {
   const { cutover, linkId } = link
-  if (!cutover?.blocksWrites || !isInProgress(cutover)) return []
+  if (!cutover?.blocksWrites || !isInProgress(cutover)) return
   const open = new Set(openTopics(context, link))
   const isSourceLost = context.runtime(linkId)?.health.failure !== undefined
   if (!force || !isSourceLost || cutover.topics.some(({ mirrorTopic }) => open.has(mirrorTopic)))
     throw linkError('LINK_HAS_WRITE_BLOCK', { link: link.name, state: cutover.state })
-  return [keptBlockWarning(cutover.topics.map(({ sourceTopic }) => sourceTopic))]
 }
 
-const keptBlockWarning = (topics: readonly string[]): string =>
-  `The write block on ${listed(topics)} stays at the source. Without the link, only kafka-acls.sh can remove it.`
+function writeBlockWarnings({ clock }: Context, { cutover }: LinkRecord): string[] {
+  const blocked = cutover?.blocks.filter(({ isMissing }) => !isMissing).map(({ sourceTopic }) => sourceTopic) ?? []
+  const remedy = 'Without the link, only kafka-acls can remove it.'
+  return [
+    ...(blocked.length > 0 ? [`The write block on ${listed(blocked)} stays at the source. ${remedy}`] : []),
+    ...(cutover && clock.nowMs() < cutover.lateAclsUntilMs
+      ? [`A CreateAcls request of the last cutover had no response, and may still create its DENY. ${remedy}`]
+      : []),
+  ]
+}
 
 async function retentionWarnings(context: Context, link: LinkRecord, topics: readonly string[]): Promise<string[]> {
   await readSourceRetention(context, link, topics)
