@@ -1,220 +1,303 @@
 /**
- * The migration and disaster recovery runbooks, run as written from the installed package. The source is a node with
- * TLS, SCRAM and ACLs. The rehearsals do the same under load, from real Kafka.
+ * The migration and disaster recovery runbooks, run as written from the installed package, to their last step and with
+ * a live application. Each runs from an open and a closed source, to a standalone and a joined destination.
  */
-import { equal, match, ok, strictEqual } from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { after, before, test } from 'node:test'
-import { Partitioners } from 'kafkajs'
-import { patientKafkaJs } from '../../clients/kafkajs.ts'
-import { type Block, blocksOf, proseOf } from '../../documents/command-blocks.ts'
-import { DocumentShell } from '../../documents/document-shell.ts'
+import { deepStrictEqual, match, ok, rejects } from 'node:assert/strict'
+import { after, type TestContext, test } from 'node:test'
+import { MODES } from '../../cutover/cutover-world.ts'
 import { RUNBOOKS, runOnTwoNodes } from '../../documents/run-document.ts'
 import { eventually } from '../../eventually.ts'
-import { freePorts } from '../../free-port.ts'
 import { installedPackage } from '../../installed-package.ts'
 import { JavaDriver } from '../../java/driver.ts'
-import { KafkaCluster } from '../../kafka/cluster.ts'
-import { startJoinedNode } from '../../kafka/joined-node.ts'
-import { LockstepNode } from '../../lockstep-process.ts'
 import { Opened } from '../../opened.ts'
-import { write } from '../../page/page-world.ts'
-import { LINK, securedProperties } from '../../rehearsal/rehearsal-world.ts'
 import { skipWithout } from '../../requirements.ts'
+import type { Application } from '../../runbooks/application.ts'
+import { quotedIn, stepsOf } from '../../runbooks/runbook-commands.ts'
+import {
+  aclsOf,
+  awaitMirrors,
+  awaitUser,
+  type Destination,
+  deployApplication,
+  type Site,
+  type SiteOptions,
+  startSite,
+} from '../../runbooks/runbook-site.ts'
 import { Credentials } from '../../security/credentials.ts'
 
-const skip = skipWithout('java')
-const TOPICS = ['orders', 'payments']
-const RECORDS = 500
+const MIGRATION = 'docs/migration.md'
+const RECOVERY = 'docs/disaster-recovery.md'
+const steps = {
+  ...stepsOf(MIGRATION, '1. Prepare', 'createUser'),
+  ...stepsOf(MIGRATION, 'An open source', 'grantListed'),
+  ...stepsOf(MIGRATION, 'A closed source', 'grantAll'),
+  ...stepsOf(MIGRATION, '2. Create the link', 'createLink'),
+  ...stepsOf(MIGRATION, '4. Cut over', 'checkBlock', 'grantAlter', 'cutover'),
+  ...stepsOf(MIGRATION, 'Promoting manually', 'promote'),
+  ...stepsOf(MIGRATION, '5. Finish', 'denyWrites', 'review', 'deleteLink'),
+  ...stepsOf(MIGRATION, 'Rolling back', 'unblock', 'mirrorAgain'),
+  ...stepsOf(RECOVERY, '3. Fail over', 'failover'),
+}
+const RESTART = /Restart\s+the\s+clients\s+against\s+this\s+cluster/
+const WAIT = { timeoutMs: 45_000, intervalMs: 500 }
+
 const installed = await installedPackage()
-const { root } = installed
 const opened = new Opened()
-let folder: string
-let credentials: Credentials
-let driver: JavaDriver
-let source: LockstepNode
-let node: LockstepNode
-/** Where clients of the source have to log in. */
-let secure: string
+after(() => opened.close())
 
-before(async () => {
-  if (skip !== false) return
-  folder = await mkdtemp(join(tmpdir(), 'lockstep-runbooks-'))
-  credentials = await opened.add(Credentials.make())
-  await credentials.write('users', 'admin: admin-s3cret\n')
-  await credentials.write('link.secret', 'password=link-s3cret\n')
-  const [port = 0, ours = 0] = await freePorts(2)
-  secure = `127.0.0.1:${port}`
-  const properties = securedProperties(credentials)
-  const users = { 'rest.users': credentials.file('users') }
-  ;[driver, source, node] = await opened.all<[JavaDriver, LockstepNode, LockstepNode]>([
-    JavaDriver.start({ version: '4.3.1', heapMb: 256 }),
-    LockstepNode.start({ root, properties, listeners: { SECURE: port } }),
-    LockstepNode.start({ root, properties: { ...properties, ...users }, listeners: { SECURE: ours } }),
-  ])
-  const producer = patientKafkaJs(source.bootstrap).producer({ createPartitioner: Partitioners.DefaultPartitioner })
-  await producer.connect()
-  for (const topic of TOPICS) {
-    await source.rest.call('POST', '/topics', { topic_name: topic, partitions_count: 2 })
-    await write(producer, topic, RECORDS)
+/** An application on its way to a destination. */
+interface Move {
+  readonly site: Site
+  readonly to: Destination
+  readonly app: Application
+}
+
+const run = ({ to, app }: Move, commands: string): Promise<string> =>
+  to.run(commands, { TOPIC: app.topics, LISTED_TOPIC: app.topics.slice(-1) })
+
+const grantsOf = ({ isOpen }: Site): string => (isOpen ? steps.grantListed : steps.grantAll)
+
+/** The commands that undo the `--add` commands, last first. */
+const removalOf = (commands: string): string =>
+  commands
+    .split('\n')
+    .filter(line => line.includes('--add '))
+    .map(line => line.replace('--add ', '--remove --force '))
+    .reverse()
+    .join('\n')
+
+const aclsAt = ({ driver }: Site, bootstrap: string): Promise<string[]> =>
+  driver.call('admin-security', { op: 'acls', bootstrap, filter: [] })
+
+async function prepare(move: Move): Promise<void> {
+  await run(move, `${steps.createUser}\n${grantsOf(move.site)}`)
+  await awaitUser(move.site.driver, move.site.source.bootstrap, 'link')
+  await move.app.assertWorks()
+}
+
+/** An operator takes longer between two steps than the first ACL sync does. */
+async function awaitCopy({ site, to, app }: Move): Promise<void> {
+  await awaitMirrors(to, app, 'ACTIVE')
+  const isSynced = (acl: string): boolean => acl.includes(`name=${app.topics.at(-1)},`) && acl.includes('User:app')
+  await eventually(async () => ok((await aclsAt(site, to.bootstrap)).some(isSynced), 'ACLs are not synced'), WAIT)
+}
+
+async function checkReadiness(move: Move): Promise<void> {
+  await awaitCopy(move)
+  await eventually(() => run(move, quotedIn(MIGRATION, '3. Check readiness')), WAIT)
+}
+
+/** An open source must need no ACL on the cluster, because the first one would lock out others. */
+async function permitBlock(move: Move): Promise<void> {
+  if (!move.site.isOpen) {
+    await rejects(run(move, steps.checkBlock), /write-block +FAILED.*needs\s+Alter/s)
+    await run(move, steps.grantAlter)
   }
-  await producer.disconnect()
-})
-after(async () => {
-  await opened.close()
-  if (folder !== undefined) await rm(folder, { recursive: true, force: true })
-})
-
-/** What the documents write in capitals, and other places of theirs. */
-function written(text: string, node: LockstepNode): string {
-  const names: Readonly<Record<string, string>> = {
-    'SOURCE:9092': source.bootstrap,
-    'SOURCE:9093': secure,
-    CLUSTER_ID: source.clusterId,
-    TOPIC: 'orders',
-    SECRET: 'link-s3cret',
-    PASSWORD: 'admin-s3cret',
-    'http://127.0.0.1:8090': node.rest.origin,
-    '/etc/lockstep/links/link.secret': credentials.file('link.secret'),
-    '/etc/lockstep/links/source-ca.pem': credentials.file('ca.pem'),
-  }
-  return Object.entries(names).reduce(
-    (told, [name, here]) => told.replaceAll(new RegExp(`(?<!\\w)${name}(?!\\w)`, 'g'), here),
-    text,
-  )
+  await eventually(() => run(move, steps.checkBlock), WAIT)
 }
 
-const KAFKA_TOOLS: Readonly<Record<string, string>> = {
-  'kafka-configs': 'kafka.admin.ConfigCommand',
-  'kafka-acls': 'org.apache.kafka.tools.AclCommand',
+async function restart(app: Application, bootstrap: string): Promise<void> {
+  await app.stopProducer()
+  await app.awaitProcessed()
+  await app.stopConsumer()
+  await app.start(bootstrap)
+  await app.assertWorks()
 }
 
-const wordsOf = (line: string): string[] =>
-  (line.match(/(?:'[^']*'|[^\s'])+/g) ?? []).map(word => word.replaceAll("'", ''))
+const awaitBlocked = (app: Application): Promise<void> =>
+  eventually(() => match(app.producerError ?? '', /Authorization/), { ...WAIT, intervalMs: 100 })
 
-/** Kafka's tools are run where their classes are; everything else by a shell. */
-async function run(block: Block, { shell, node }: { shell: DocumentShell; node: LockstepNode }): Promise<void> {
-  const text = written(block.text, node)
-  const [first = ''] = wordsOf(text)
-  if (!(first in KAFKA_TOOLS)) {
-    const { failed, output } = await shell.run({ ...block, text })
-    equal(failed, '', `${block.file}:${block.line}: ${failed}\n${output}`)
-    return
-  }
-  for (const line of text.trim().split('\n')) {
-    const [name = '', ...args] = wordsOf(line)
-    const asked = { tool: KAFKA_TOOLS[name], args }
-    const answer = await driver.call<{ status: number; out: string; err: string }>('run-tool', asked)
-    strictEqual(answer.status, 0, `${line}\n${answer.out}${answer.err}`)
-  }
+/** The application runs at the source until the block ends its producer. */
+async function cutOver(move: Move): Promise<void> {
+  match(await run(move, steps.cutover), RESTART)
+  await awaitBlocked(move.app)
+  await restart(move.app, move.to.secure)
 }
 
-async function shellFor(node: LockstepNode): Promise<DocumentShell> {
-  const [properties] = blocksOf('docs/migration.md').filter(({ language }) => language === 'properties')
-  ok(properties)
-  await writeFile(join(folder, 'link.properties'), `${written(properties.text, node)}\n`)
-  return DocumentShell.open(folder, installed.env)
+/** The consumer leaves a backlog, which it must find at the destination. */
+async function promote(move: Move): Promise<void> {
+  const { app, to } = move
+  await app.stopConsumer()
+  await app.awaitWrites()
+  await app.stopProducer()
+  match(await run(move, steps.promote), RESTART)
+  await app.start(to.secure)
+  await app.assertWorks()
 }
 
-const runbook = (file: string): Block[] => blocksOf(file).filter(({ flags }) => flags.includes('runbook'))
-
-/** The commands that the text and tables of a section quote. */
-function quoted(file: string, heading: string): Block {
-  const section =
-    proseOf(file)
-      .split(/^#+ /m)
-      .find(text => text.startsWith(heading)) ?? ''
-  const commands = section.match(/(?<=`)lockstep (node [^`]+|[^`]*from-old[^`]*)(?=`)/g)
-  ok(commands, `${file} quotes no command under "${heading}"`)
-  return { file, line: 0, language: 'sh', flags: [], text: commands.join('\n') }
+async function abortCutover(move: Move): Promise<void> {
+  await run(move, `${steps.cutover} --quiet-period 100s > /dev/null 2>&1 &`)
+  await awaitBlocked(move.app)
+  await run(move, quotedIn(MIGRATION, 'Rolling back'))
+  await restart(move.app, move.site.source.secure)
 }
 
-const AUTHORIZER = {
-  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  'super.users': 'User:ANONYMOUS;User:admin',
+async function rollBack(move: Move, makeWritable: string): Promise<void> {
+  const { app, site } = move
+  await app.stopProducer()
+  await app.awaitProcessed()
+  await app.stopConsumer()
+  app.acceptRepeats()
+  await run(move, makeWritable)
+  const isDeny = (acl: string): boolean => acl.includes(`name=${app.topics[0]},`) && acl.includes('DENY')
+  await eventually(async () => deepStrictEqual((await aclsAt(site, site.source.bootstrap)).filter(isDeny), []), WAIT)
+  await app.start(site.source.secure)
+  await app.assertWorks()
+  await run(move, steps.mirrorAgain)
+  await checkReadiness(move)
 }
-const destinationOptions = () => ({ root, properties: { ...AUTHORIZER, 'rest.users': credentials.file('users') } })
 
-interface Mirror {
-  readonly mirror_status: string
-  readonly mirror_lags: readonly { readonly last_source_fetch_offset: number }[]
-}
-
-const withLogin = { headers: { authorization: `Basic ${Buffer.from('admin:admin-s3cret').toString('base64')}` } }
-
-/** All topics in that state, with everything that was written. */
-async function mirrorsAre(at: LockstepNode, status: string): Promise<void> {
-  const links = `${at.rest.origin}/kafka/v3/clusters/${at.clusterId}/links`
+/** The application must keep working after ACL sync has seen a change of its last topic's ACLs at the source. */
+async function assertWithheld(move: Move, pattern: RegExp): Promise<void> {
   await eventually(async () => {
-    for (const topic of TOPICS) {
-      const answer = await fetch(`${links}/${LINK}/mirrors/${topic}`, withLogin)
-      const mirror = (await answer.json()) as Mirror
-      strictEqual(mirror.mirror_status, status)
-      strictEqual(
-        mirror.mirror_lags.reduce((sum, { last_source_fetch_offset: end }) => sum + end, 0),
-        RECORDS,
-        JSON.stringify(mirror),
-      )
+    await move.to.rest.call('POST', '/links/from-old/tasks/AclSync:run')
+    const { withheld_changes: all } = (await move.to.rest.call('GET', '/links/from-old/acls')) as {
+      withheld_changes: object[]
     }
+    const changes = all.map(change => JSON.stringify(change)).filter(text => text.includes(`${move.app.topics.at(-1)}`))
+    match(changes.join('\n'), pattern)
+  }, WAIT)
+  await move.app.assertWorks()
+}
+
+async function denyWrites(move: Move): Promise<void> {
+  await run(move, steps.denyWrites)
+  await assertWithheld(move, /DENY/)
+}
+
+/** The operator also revokes the application's own permissions at the source. */
+async function finish(move: Move): Promise<void> {
+  const { site, to, app } = move
+  const filters = aclsOf(site, app)
+  await site.driver.call('admin-security', { op: 'delete-acls', bootstrap: site.source.bootstrap, filters })
+  await assertWithheld(move, /User:app/)
+  await run(move, `${steps.review}\n${steps.deleteLink}`)
+  const [grantDescribe = ''] = steps.denyWrites.split('\n')
+  const removal = removalOf([grantsOf(site), steps.grantAlter, grantDescribe].join('\n'))
+  for (const { bootstrap } of [site.source, to]) {
+    await run(move, removal.replaceAll('SOURCE:9092', bootstrap))
+    const left = async (): Promise<string[]> => (await aclsAt(site, bootstrap)).filter(acl => /User:link,/.test(acl))
+    await eventually(async () => deepStrictEqual(await left(), []), { timeoutMs: 15_000 })
+  }
+  await app.assertWorks()
+}
+
+/** Each way to switch is rolled back in one mode and finished in the other. */
+async function migrate(move: Move, last: 'cutover' | 'promote'): Promise<void> {
+  await prepare(move)
+  await run(move, steps.createLink)
+  await checkReadiness(move)
+  await permitBlock(move)
+  if (last === 'promote') {
+    await abortCutover(move)
+    await cutOver(move)
+    await rollBack(move, steps.unblock)
+    await promote(move)
+    await denyWrites(move)
+  } else {
+    await promote(move)
+    await denyWrites(move)
+    await rollBack(move, removalOf(steps.denyWrites))
+    await cutOver(move)
+  }
+  await finish(move)
+}
+
+async function awaitSyncedOffsets({ site, to, app }: Move): Promise<void> {
+  await eventually(async () => {
+    const request = { op: 'offsets', bootstrap: to.bootstrap, group: app.group }
+    const synced = await site.driver.call<Record<string, [offset: number] | null>>('admin-groups', request)
+    for (const [partition, offset] of app.committed)
+      ok((synced[partition]?.[0] ?? -1) >= offset, `${partition} is not at ${offset}: ${JSON.stringify(synced)}`)
+  }, WAIT)
+}
+
+/** Both destinations mirror the source when it dies. It returns after the failover. */
+async function recover(site: Site, own: Opened, name: string): Promise<void> {
+  const moves: Move[] = []
+  for (const mode of MODES)
+    moves.push({ site, to: site.destinations[mode], app: await deployApplication(own, site, `${name}-dr-${mode}`) })
+  const forBoth = async (step: (move: Move) => Promise<unknown>): Promise<void> => {
+    const results = await Promise.allSettled(moves.map(step))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+  }
+  for (const move of moves) await prepare(move)
+  await forBoth(async move => {
+    await run(move, steps.createLink)
+    await awaitCopy(move)
+    await awaitSyncedOffsets(move)
+  })
+  await site.source.process.kill()
+  try {
+    await forBoth(async move => {
+      await move.app.close(0)
+      move.app.acceptLoss()
+      await run(move, quotedIn(RECOVERY, '2. Decide'))
+      match(await run(move, steps.failover), RESTART)
+      await run(move, quotedIn(RECOVERY, '3. Fail over'))
+      await awaitMirrors(move.to, move.app, 'STOPPED')
+      await move.app.start(move.to.secure)
+      await move.app.assertWorks()
+    })
+  } finally {
+    await site.source.process.start()
+  }
+  await forBoth(async move => {
+    await denyWrites(move)
+    await run(move, quotedIn(RECOVERY, '4. Afterwards'))
+    await move.app.assertWorks()
   })
 }
 
-test('docs/migration.md migrates with a manual promote', { skip }, async () => {
-  const [rights, link, , , , move, ...more] = runbook('docs/migration.md')
-  ok(rights && link && move)
-  strictEqual(more.length, 0)
-  const shell = await shellFor(node)
-  try {
-    await run(rights, { shell, node })
-    await run(link, { shell, node })
-    await mirrorsAre(node, 'ACTIVE')
-    await run(quoted('docs/migration.md', '3.'), { shell, node })
-    await run(move, { shell, node })
-    await mirrorsAre(node, 'STOPPED')
-    await run(quoted('docs/migration.md', '5.'), { shell, node })
-  } finally {
-    await shell.close()
-  }
-})
+/** Shows that the application notices a lockout, and that an open source needs its own procedure. */
+async function lockOut(site: Site, own: Opened): Promise<void> {
+  const app = await deployApplication(own, site, 'control')
+  await run({ site, to: site.destinations.standalone, app }, steps.grantAll)
+  await awaitBlocked(app)
+}
 
-test('docs/migration.md migrates with lockstep cutover', { skip }, async t => {
-  const [, link, unpermitted, allowBlock, cutover] = runbook('docs/migration.md')
-  ok(link && unpermitted && allowBlock && cutover)
-  const own = new Opened()
-  t.after(() => own.close())
-  const node = await own.add(LockstepNode.start(destinationOptions()))
-  const site = { node, shell: await own.add(shellFor(node)) }
-  await run(link, site)
-  await mirrorsAre(node, 'ACTIVE')
-  match((await site.shell.run(unpermitted)).output, /write-block +FAILED.*needs Alter/s)
-  await run(allowBlock, site)
-  await run(cutover, site)
-  await mirrorsAre(node, 'STOPPED')
-})
+async function runRunbooks(t: TestContext, options: SiteOptions): Promise<void> {
+  const clusters = new Opened()
+  t.after(() => clusters.close())
+  const site = await startSite(clusters, options)
+  const kind = site.isOpen ? 'open' : 'closed'
+  const scenario = (name: string, use: (own: Opened) => Promise<void>): Promise<void> =>
+    t.test(`${kind}: ${name}`, async () => {
+      const own = new Opened()
+      try {
+        await use(own)
+      } catch (error) {
+        for (const [mode, { node, run }] of Object.entries(site.destinations)) {
+          console.error(kind, mode, node.output.slice(-3000))
+          // The next scenario needs the link's name.
+          await run('lockstep link delete from-old --fail-over-mirrors --force || true')
+        }
+        throw error
+      } finally {
+        await own.close()
+      }
+    })
+  for (const mode of MODES) {
+    const last = site.isOpen === (mode === 'joined') ? 'promote' : 'cutover'
+    await scenario(`a migration to a ${mode} destination is rolled back, then finished with a ${last}`, async own => {
+      const app = await deployApplication(own, site, `${kind}-${mode}`)
+      await migrate({ site, to: site.destinations[mode], app }, last)
+    })
+  }
+  await scenario('both destinations fail over, and the old source returns', own => recover(site, own, kind))
+  if (site.isOpen) await scenario('the grants for a closed source lock the application out', own => lockOut(site, own))
+}
 
-test('docs/disaster-recovery.md fails over a standalone and a joined destination', { skip }, async t => {
-  const file = 'docs/disaster-recovery.md'
-  const [, link] = runbook('docs/migration.md')
-  const [failover] = runbook(file)
-  ok(link && failover)
-  const own = new Opened()
-  t.after(() => own.close())
-  const options = destinationOptions()
-  const host = await own.add(KafkaCluster.start({ version: '4.3.1', properties: AUTHORIZER }))
-  const sites = []
-  for (const node of await own.all<LockstepNode[]>([LockstepNode.start(options), startJoinedNode(host, options)])) {
-    const site = { node, shell: await own.add(shellFor(node)) }
-    await run(link, site)
-    await mirrorsAre(node, 'ACTIVE')
-    sites.push(site)
-  }
-  await source.kill()
-  for (const site of sites) {
-    for (const block of [quoted(file, '2.'), failover, quoted(file, '3.')]) await run(block, site)
-    await mirrorsAre(site.node, 'STOPPED')
-  }
+test('the runbooks harm no application', { skip: skipWithout('java'), concurrency: true }, async t => {
+  const credentials = await opened.add(Credentials.make())
+  await credentials.write('users', 'admin: admin-s3cret\n')
+  await credentials.write('link.secret', 'password=link-s3cret\n')
+  const driver = await opened.add(JavaDriver.start({ version: '4.3.1', heapMb: 384 }))
+  const options = { installed, credentials, driver }
+  await Promise.all([
+    t.test('at an open source', { concurrency: 1 }, t => runRunbooks(t, { ...options, isOpen: true })),
+    t.test('at a closed source', { concurrency: 1 }, t => runRunbooks(t, { ...options, isOpen: false })),
+  ])
 })
 
 for (const file of RUNBOOKS)
