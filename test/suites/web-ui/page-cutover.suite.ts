@@ -113,7 +113,7 @@ test('after a success nothing is red, and each group shows whether it has resume
   match(String(await row('billing').textContent()), /not resumed\s*50$/)
   await commit(world.node, 'billing', 190)
   await page.getByText('1 of 2 groups resumed').waitFor()
-  match(String(await row('billing').textContent()), /billing\s*resumed, no members\s*10$/)
+  await row('billing').filter({ hasText: /resumed, no members\s*10$/ }).waitFor()
   match(String(await row('reports').textContent()), /not resumed\s*80$/)
   equal(await page.locator('.bad').count(), 0)
   await assertUsable(page, 'completed')
