@@ -6,6 +6,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CutoverData, ReadinessData } from '../../src/rest/schemas/cutover.ts'
+import type { CutoverGroupData } from '../../src/rest/schemas/cutover-status.ts'
 import { type RunningProcess, startProcess, type ToolResult } from '../child-process.ts'
 import { patientKafkaJs } from '../clients/kafkajs.ts'
 import { eventually } from '../eventually.ts'
@@ -192,6 +193,7 @@ async function killAt(t: TestContext, node: LockstepNode, states: readonly State
 async function completes(t: TestContext, destination: CutoverDestination, topics: number): Promise<void> {
   const result: CutoverData = JSON.parse((await run(destination.node, [...BLOCK, '-o', 'json'], 0)).stdout)
   deepEqual([result.state, result.stranded_records, result.topics.length], ['COMPLETED', 0, topics])
+  await eventually(async () => deepEqual(await wordCountAt(destination), [false, 'number', null]))
   const application = await opened.add(startWordCount(destination.bootstrap))
   const records = await load.assertPresentAt(destination.bootstrap)
   t.diagnostic(`${records.length} records, ${result.time_without_writers_ms} ms without writers`)
@@ -216,5 +218,14 @@ async function completes(t: TestContext, destination: CutoverDestination, topics
     (await committedCounts(side)).get('word'),
     Array.from({ length }, (_, index) => index + 1),
   )
+  await eventually(async () => deepEqual(await wordCountAt(destination), [true, 'number', null]))
   await application.close()
+}
+
+/** What `--status` reports of the Streams application: whether it has resumed, the type of its lag, and any error. */
+async function wordCountAt({ node }: CutoverDestination): Promise<unknown[]> {
+  const { groups }: { groups: CutoverGroupData[] } = JSON.parse((await run(node, ['--status', '-o', 'json'], 0)).stdout)
+  const group = groups.find(({ group_id: id }) => id === 'word-count')
+  ok(group, JSON.stringify(groups))
+  return [group.resumed, typeof group.lag, group.problem]
 }

@@ -72,7 +72,7 @@ export function StartCutover({ link, pattern, begun, close }: StartCutoverProps)
       {problem ? <Notice tone="bad">{problem}</Notice> : null}
       <Failure error={dry.error.value} />
       {report || problem || dry.error.value ? null : <Nothing>Loading…</Nothing>}
-      {report ? <ReadinessReport report={report} /> : null}
+      {report ? <ReadinessReport report={report} isBrief /> : null}
       {topics.length > 0 ? <p>Topics: {namesText(topics)}</p> : null}
       <TypedName name={link} isConfirmed={isConfirmed} />
       <Failure error={error.value} />
@@ -111,8 +111,8 @@ function Options({ draft, change }: OptionsProps) {
         {flag('blockWrites', 'Block producers at the source with a DENY ACL')}
       </div>
       {draft.blockWrites ? (
-        <label class="field">
-          <span>The source's allow.everyone.if.no.acl.found</span>
+        <label class="field whole">
+          <span>allow.everyone.if.no.acl.found at the source</span>
           <select
             value={draft.allowsEveryone}
             onChange={event => change({ allowsEveryone: event.currentTarget.value })}

@@ -11,6 +11,7 @@ const FINDINGS_SHOWN = 5
 
 const TITLES: Readonly<Record<string, string>> = {
   mirrors: 'Mirror states',
+  topics: 'Source topics',
   lag: 'Lag',
   producers: 'Live producers',
   groups: 'Consumer groups',
@@ -22,7 +23,14 @@ const TITLES: Readonly<Record<string, string>> = {
   cutover: 'Cutover',
 }
 
-export function ReadinessReport({ report }: { readonly report: ReadinessData }) {
+interface ReadinessReportProps {
+  readonly report: ReadinessData
+  /** Leaves out the checks that passed. */
+  readonly isBrief?: boolean
+}
+
+export function ReadinessReport({ report, isBrief = false }: ReadinessReportProps) {
+  const checks = report.checks.filter(({ status }) => !isBrief || status !== 'PASSED')
   const hasWarnings = report.checks.some(({ status }) => status === 'WARNING')
   return (
     <>
@@ -32,11 +40,13 @@ export function ReadinessReport({ report }: { readonly report: ReadinessData }) 
         </strong>{' '}
         Checked {counted(report.mirror_topic_names.length, 'topic')} at <Moment ms={report.checked_time_ms} />.
       </Notice>
-      <ul class="card padded checks">
-        {report.checks.map(check => (
-          <Check key={check.name} check={check} />
-        ))}
-      </ul>
+      {checks.length > 0 ? (
+        <ul class="card padded checks">
+          {checks.map(check => (
+            <Check key={check.name} check={check} />
+          ))}
+        </ul>
+      ) : null}
     </>
   )
 }

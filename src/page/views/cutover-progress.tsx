@@ -81,14 +81,14 @@ export function CutoverProgress({ cutover, changed }: CutoverProgressProps) {
   )
 }
 
-function Result({
-  cutover: { stranded_records: stranded, link_name: link, topics },
-}: {
-  readonly cutover: CutoverData
-}) {
-  const affected = topics
-    .map(topic => topic.mirror_topic_name)
-    .filter(name => mirrorRows.value?.get(name)?.healthReasons.some(({ code }) => code === 'STRANDED_RECORDS'))
+function Result({ cutover }: { readonly cutover: CutoverData }) {
+  const { stranded_records: stranded, link_name: link, write_block: block } = cutover
+  const mirrors = cutover.topics.flatMap(topic => mirrorRows.value?.get(topic.mirror_topic_name) ?? [])
+  const affected = mirrors
+    .filter(({ healthReasons }) => healthReasons.some(({ code }) => code === 'STRANDED_RECORDS'))
+    .map(({ name }) => name)
+  // A restore or a reverse may have followed the cutover.
+  const isMirroredAgain = mirrors.some(({ status }) => status !== 'STOPPED')
   return (
     <>
       {stranded ? (
@@ -104,11 +104,13 @@ function Result({
         </Notice>
       ) : null}
       {stranded === null ? <Notice tone="warn">The source could not be checked for stranded records.</Notice> : null}
-      <Notice tone={stranded === 0 ? 'good' : 'calm'}>
-        <strong>The topics are writable on this cluster.</strong>{' '}
-        {stranded === 0 ? 'No stranded records were found at the source. ' : ''}
-        {RESTART_CLIENTS}
-      </Notice>
+      {isMirroredAgain ? null : (
+        <Notice tone={stranded === 0 && block !== 'MISSING' ? 'good' : 'calm'}>
+          <strong>The topics are writable on this cluster.</strong>{' '}
+          {stranded === 0 ? 'No stranded records were found at the source. ' : ''}
+          {RESTART_CLIENTS}
+        </Notice>
+      )}
     </>
   )
 }

@@ -5,13 +5,14 @@ import type { LinkData } from '../../rest/schemas/links.ts'
 import { LinkActions } from '../actions/link-actions.tsx'
 import { links } from '../live/cluster-state.ts'
 import { followMirrors } from '../live/mirror-rows.ts'
-import { linkHref, linkStatus, runningCutover } from '../live/problems.ts'
+import { linkHref, linkStatus } from '../live/problems.ts'
 import { remoteOf } from '../live/remote-clusters.ts'
 import { CatchUpBar } from '../parts/catch-up.tsx'
 import { Moment } from '../parts/moment.tsx'
 import { Failure, Nothing, Notice } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
 import { numberText } from '../text/figures.ts'
+import { CutoverNotice } from './cutover-notice.tsx'
 import { LinkAcls } from './link-acls.tsx'
 import { LinkConfiguration } from './link-configuration.tsx'
 import { LinkCutover } from './link-cutover.tsx'
@@ -45,7 +46,6 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
     ) : (
       <Notice tone="warn">Link "{name}" does not exist.</Notice>
     )
-  const cutover = runningCutover(link)
   return (
     <div class="stack">
       <div class="heading">
@@ -65,11 +65,7 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
           <strong>{link.link_error}</strong> since <Moment ms={link.link_error_time_ms} />: {link.link_error_message}
         </Notice>
       )}
-      {cutover && tab !== 'cutover' ? (
-        <Notice tone="warn">
-          {cutover.message} <a href={`${linkHref(name)}/cutover`}>Follow the cutover</a>
-        </Notice>
-      ) : null}
+      {tab === 'cutover' ? null : <CutoverNotice link={name} />}
       <Figures link={link} />
       {link.link_mode === 'SOURCE' ? (
         <>

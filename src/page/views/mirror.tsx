@@ -20,6 +20,7 @@ import { Status, toneOf } from '../parts/status.tsx'
 import { byteText, counted, durationText, shortNumber, statusWords } from '../text/figures.ts'
 import { toneOfHealth } from '../text/health.ts'
 import { throughputText, timeLagText } from '../text/lag.ts'
+import { CutoverNotice } from './cutover-notice.tsx'
 import { MirrorExplanation } from './mirror-explanation.tsx'
 import { MirrorHistory } from './mirror-history.tsx'
 import { MirrorPartitions } from './mirror-partitions.tsx'
@@ -107,6 +108,7 @@ function Figures({ seen, link }: { readonly seen: Seen; readonly link: string })
   const topic = mirror.mirror_topic_name
   return (
     <>
+      <CutoverNotice link={link} topic={topic} />
       <MirrorStranded mirror={mirror} />
       <Reasons mirror={mirror} />
       {mirror.catch_up ? (

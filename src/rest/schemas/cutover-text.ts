@@ -19,7 +19,7 @@ const SENTENCES: Readonly<Record<CutoverData['write_block'], string>> = {
   PENDING: 'The write block is being created.',
   CONFIRMED: 'Writes stay blocked at the source.',
   UNCONFIRMED:
-    'The DENY ACL stays at the source, but there is no evidence that it binds the producers. ' +
+    'The DENY ACL is at the source, but there is no evidence that it binds the producers. ' +
     'It does not apply to super users or IAM identities.',
   BYPASSED: 'The DENY ACL stays at the source, but a producer bypasses it.',
   MISSING: 'The write block has vanished from the source.',

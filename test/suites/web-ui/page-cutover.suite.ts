@@ -61,7 +61,7 @@ async function start(page: Page, quietSeconds: string): Promise<void> {
   await dialog.getByLabel('to confirm').fill('west')
   await dialog.getByText('Not ready for cutover').waitFor()
   ok(await button.isDisabled(), 'the first ACL on a topic needs allow.everyone.if.no.acl.found')
-  await dialog.getByLabel("The source's allow.everyone").selectOption('true')
+  await dialog.getByLabel('allow.everyone.if.no.acl.found').selectOption('true')
   await dialog.getByText(/^Ready for cutover/).waitFor()
   if (quietSeconds !== '1') await assertUsable(page, 'start')
   await button.click()
@@ -89,8 +89,11 @@ test('while a cutover blocks producers, no view is green or ready, and the link 
   const problem = page.locator('.problem', { hasText: 'set a write block at the source' })
   await problem.waitFor()
   await assertUsable(page, 'overview')
-  await page.goto(`${world.node.rest.origin}/#/links/west`)
-  await page.getByRole('link', { name: 'Follow the cutover' }).click()
+  for (const place of ['#/links/west', '#/links/west/mirrors/payments']) {
+    await page.goto(`${world.node.rest.origin}/${place}`)
+    await page.getByRole('link', { name: 'Follow the cutover' }).click()
+    await cutover.waitFor()
+  }
 })
 
 test('an abort lifts the block and shows the cause', { skip }, async () => {
@@ -113,7 +116,9 @@ test('after a success nothing is red, and each group shows whether it has resume
   match(String(await row('billing').textContent()), /not resumed\s*50$/)
   await commit(world.node, 'billing', 190)
   await page.getByText('1 of 2 groups resumed').waitFor()
-  await row('billing').filter({ hasText: /resumed, no members\s*10$/ }).waitFor()
+  await row('billing')
+    .filter({ hasText: /resumed, no members\s*10$/ })
+    .waitFor()
   match(String(await row('reports').textContent()), /not resumed\s*80$/)
   equal(await page.locator('.bad').count(), 0)
   await assertUsable(page, 'completed')
