@@ -22,5 +22,7 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
   if (cutover) columns.push({ heading: 'Cutover', key: 'cutover', value: () => cutover, text: () => cutover.message })
   printOne(context, { link, topic: undefined }, columns)
-  warnOfLinkProblems(context, link)
+  // The cutover has a row of its own.
+  const reasons = link.health_reasons?.filter(({ code }) => code !== 'CUTOVER_IN_PROGRESS')
+  warnOfLinkProblems(context, reasons ? { ...link, health_reasons: reasons } : link)
 }
