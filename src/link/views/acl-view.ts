@@ -4,6 +4,7 @@ import type { OwnedAclView, WithheldAclChangeView } from '../api/engine-api.ts'
 import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes, aclText } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
+import { isRefusal } from '../tasks/acls/acl-sync.ts'
 import { stoppedMirrors } from '../tasks/acls/stopped-mirrors.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination'>
@@ -29,9 +30,12 @@ export function withheldAclChangeViews(
   if (stoppedMirrors(context, linkId).length === 0) return []
   const present = new Set(here.acls.map(aclText))
   // A change that the operator has applied leaves the list at once, even if the source cannot be read.
-  return runtime?.withheldAclChanges.latest
+  const changes = runtime?.withheldAclChanges.latest
     ?.filter(({ change, acl }) => present.has(aclText(acl)) === (change === 'DELETE'))
     .map(({ change, acl, topic, reason }) => ({ change, acl: wordsOf(acl), mirrorTopic: topic, reason }))
+  const isFailing = runtime?.task('AclSync')?.errors.some(error => !isRefusal(error))
+  // Known changes stay listed while the sync does not run, but "none" is claimed only by a sync that does.
+  return changes?.length === 0 && (isFailing || runtime?.configs.must('cluster.link.paused')) ? undefined : changes
 }
 
 function viewOf({ destination }: Context, acl: AclBinding): OwnedAclView {
