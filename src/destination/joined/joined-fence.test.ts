@@ -127,6 +127,16 @@ test('whatever somebody changes of a fence is seen and restored', async () => {
   equal(cluster.configs.get('orders')?.['max.message.bytes'], '78')
 })
 
+test('a release keeps an ALLOW that is also a synced ACL', async () => {
+  const { cluster, fence } = scene({ security: { allowsIfNoAcl: true } })
+  await fence.guard('orders')
+  await fence.release(request(fence, { keepsAllow: true }))
+  deepEqual(
+    cluster.commands.filter(command => /ALLOW|DENY/.test(command)),
+    ['create ALLOW', 'create DENY', 'delete DENY'],
+  )
+})
+
 test('a release moves the topic to the in-sync brokers, then takes the fence off, the DENY before the ALLOW', async () => {
   const { cluster, fence } = scene({ security: { allowsIfNoAcl: true } })
   await fence.guard('orders')

@@ -4,7 +4,7 @@
  */
 import type { Uuid } from '../../core/uuid.ts'
 import type { BrokerFence, ReleaseOutlook, ReleaseRequest } from '../../link/ports/index.ts'
-import type { AclEntry } from '../../metadata/acl.ts'
+import { type AclEntry, AclPermission } from '../../metadata/acl.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
 import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts'
@@ -162,12 +162,12 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
     const warnings = await this.#release.handOver(request)
     const topic = this.#o.controller.image.topics.get(request.topicId)
     if (!topic) return warnings
-    await this.#takeOff(topic, request.configs)
+    await this.#takeOff(topic, request)
     await this.#release.grow(request)
     return [...warnings, ...(await this.#propagation.wait(topic.id))]
   }
 
-  async #takeOff(topic: TopicImage, meant: ReadonlyMap<string, string>): Promise<void> {
+  async #takeOff(topic: TopicImage, { configs: meant, keepsAllow }: ReleaseRequest): Promise<void> {
     const overrides = configOverrides(this.#o.controller.image, { type: ConfigResourceType.TOPIC, name: topic.name })
     const changes = new Map(
       [...fenceConfigs.keys()].flatMap(key => {
@@ -176,7 +176,7 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
       }),
     )
     if (changes.size > 0) await this.#setConfigs(topic.name, changes)
-    await this.#deleteAcls(topic.name)
+    await this.#deleteAcls(topic.name, keepsAllow)
   }
 
   /** One topic's ACLs are created in order: the ALLOW entry must exist before the DENY entry ends the default access. */
@@ -184,9 +184,10 @@ export class JoinedFence implements BrokerFence, ImageSubscriber {
     for (const acl of acls) requireSuccess(await this.#createAcl(acl), `${textOf(acl)} could not be created`)
   }
 
-  async #deleteAcls(topic: string): Promise<void> {
+  async #deleteAcls(topic: string, keepsAllow = false): Promise<void> {
     for (const acl of fenceAclsOf(this.#o.controller.image, topic, this.#o.security))
-      requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
+      if (!keepsAllow || acl.permissionType === AclPermission.DENY)
+        requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
   }
 }
 

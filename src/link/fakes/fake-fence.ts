@@ -1,6 +1,6 @@
 /** The write fence of a cluster in memory: by default like a standalone node's, with `park` like that of a node among other brokers. */
 import type { Uuid } from '../../core/uuid.ts'
-import type { BrokerFence, ReleaseOutlook, WriteFence } from '../ports/index.ts'
+import type { AclBinding, BrokerFence, ReleaseOutlook, WriteFence } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import type { FakePartition } from './fake-mirror-log.ts'
 
@@ -20,6 +20,9 @@ export class FakeFence {
   copying: string | undefined
   /** Topics of others that were copied here, and have not been given back. */
   readonly taken = new Set<Uuid>()
+  obsoleteAllows: readonly AclBinding[] = []
+  /** The topics whose release was asked to keep the ALLOW entry. */
+  readonly keptAllows = new Set<Uuid>()
   #parked: ReadonlyMap<string, string> = new Map()
   readonly #topics: ReadonlyMap<Uuid, FencedTopic>
   readonly #listeners = new Set<(topicIds: readonly Uuid[]) => void>()
@@ -66,6 +69,7 @@ export class FakeFence {
           return changed.map(([key]) => key)
         })
       },
+      obsoleteAllows: () => this.obsoleteAllows,
       forget: async () => {},
       stage: topicId =>
         process.effect('stage', () => {
@@ -94,8 +98,9 @@ export class FakeFence {
       isTakenAway: (topicId, partition) => this.takenAway.has(`${topicId}/${partition}`),
       outlook: async (): Promise<ReleaseOutlook> => ({ obstacles: this.obstacles, warnings: this.warnings }),
       plan: topicId => `plan of ${topicId}`,
-      release: ({ topicId, configs }) =>
+      release: ({ topicId, configs, keepsAllow }) =>
         process.effect('release', () => {
+          if (keepsAllow) this.keptAllows.add(topicId)
           this.taken.delete(topicId)
           const topic = this.#topics.get(topicId)
           if (topic && this.#parked.size > 0)

@@ -24,6 +24,8 @@ export interface ReleaseRequest {
   readonly withOpenTransactions?: ReadonlySet<number>
   /** Overrides of parked configs that hold from now on; the others are removed. */
   readonly configs: ReadonlyMap<string, string>
+  /** The fence's ALLOW entry is also a synced ACL. Deleting it would lock out the clients that it admits at the source. */
+  readonly keepsAllow?: boolean
 }
 
 interface Fence {

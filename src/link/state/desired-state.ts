@@ -162,10 +162,12 @@ export class DesiredState {
     return [...this.#ownedAcls.values()].filter(record => record.linkId === linkId).map(({ acl }) => acl)
   }
 
+  ownsAcl(linkId: Uuid, acl: AclBinding): boolean {
+    return this.#ownedAcls.has(stateKeyText(ownedAclKey(linkId, aclText(acl))))
+  }
+
   isAclOwnedByAnother(linkId: Uuid, acl: AclBinding): boolean {
-    return this.#links.values().some(link => {
-      return link.linkId !== linkId && this.#ownedAcls.has(stateKeyText(ownedAclKey(link.linkId, aclText(acl))))
-    })
+    return this.#links.values().some(link => link.linkId !== linkId && this.ownsAcl(link.linkId, acl))
   }
 
   /** Why this link must not act: a record about it or its mirrors cannot be read. undefined = it may. */

@@ -202,10 +202,18 @@ test('a synced DENY that the operator deletes from a stopped mirror is not creat
   await world.engine.stop()
 })
 
-test('the list is unknown, not empty, until the source has been read', async () => {
+test('the list is unknown, not empty, while the source cannot be read', async () => {
   const world = await stopped([WRITER])
-  await syncFrom(world, [])
-  world.source.failure = { failure: 'tcp', message: 'connection refused' }
+  const outage = { failure: 'tcp', message: 'connection refused' } as const
+  for (const [failure, expected] of [
+    [outage, undefined],
+    [undefined, ['DELETE ALLOW orders']],
+    [outage, ['DELETE ALLOW orders']],
+  ] as const) {
+    world.source.failure = failure
+    await syncFrom(world, [])
+    deepEqual(withheld(world.engine), expected)
+  }
   await world.start()
   equal(withheld(world.engine), undefined)
   await world.engine.stop()
@@ -218,6 +226,19 @@ test('a new link to the same source respects the stopped mirrors of a deleted li
   await world.engine.createLink(linkRequest('west', syncing), { ...linkOptions, validateLink: false })
   await syncFrom(world, [BLOCK])
   assertAcls(world, [WRITER])
+  await world.engine.stop()
+})
+
+// The release deleted that entry with the fence, and the topic's other ACLs then locked out everyone else.
+test('the ALLOW of a write fence outlives the fence if the source has the same entry', async () => {
+  const world = await mirroring([], { isOpen: true })
+  const { fence } = world.cluster
+  fence.park(new Map([['max.message.bytes', '78']]))
+  fence.obsoleteAllows = ['ALLOW * ALL TOPIC orders', 'ALLOW * ALL TOPIC running'].map(parse)
+  world.cluster.changeAcls(() => [...fence.obsoleteAllows])
+  await syncFrom(world, ['ALLOW * ALL TOPIC orders', 'ALLOW link READ TOPIC *'])
+  await world.engine.alterMirrors('west', 'failover', { ...orders, selection: { pattern: '.*' } })
+  deepEqual([...fence.keptAllows], [world.cluster.topicNamed('orders')?.topicId])
   await world.engine.stop()
 })
 

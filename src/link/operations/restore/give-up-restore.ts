@@ -5,6 +5,7 @@
 
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
+import { hasSyncedAllow } from '../../tasks/acls/fence-acls.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'logger'>
 
@@ -42,7 +43,8 @@ export async function finishGivingUp(context: Context, id: MirrorId): Promise<vo
   if (record?.restore?.givenUp === undefined) return
   const { topicId, trueConfigs: configs } = record
   const { plan, givenUp: reason } = record.restore
-  await destination.fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs })
+  const keepsAllow = hasSyncedAllow(desired, id.mirrorTopic)
+  await destination.fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs, keepsAllow })
   await changes.transition(id, { event: 'failover', reason })
   logger.info('a restore was cancelled', { topic: id.mirrorTopic, reason })
 }

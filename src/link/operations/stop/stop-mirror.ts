@@ -18,6 +18,7 @@ import {
   type MirrorRecord,
   type StopPointRecord,
 } from '../../state/records/mirror-record.ts'
+import { hasSyncedAllow } from '../../tasks/acls/fence-acls.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { type OpenedLog, resetProducers, unprotectedProducers } from './reset-producers.ts'
@@ -84,7 +85,8 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const verb = stopping?.verb ?? 'failover'
   const { plan, endOffsets } = handOver
   const withOpenTransactions = new Set(stopPoints.flatMap(point => (point.openTransactions > 0 ? point.partition : [])))
-  const request = { topicId, verb, plan, endOffsets, configs, withOpenTransactions }
+  const keepsAllow = hasSyncedAllow(context.desired, id.mirrorTopic)
+  const request = { topicId, verb, plan, endOffsets, configs, withOpenTransactions, keepsAllow }
   const noticed = await context.destination.fence.release(request)
 
   await phase.begin('record STOPPED')

@@ -76,6 +76,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const placeholders = [...ignored, ...withheld].map(placeholderOf).filter(acl => access.closedBy(acl) === undefined)
   const allows = supported.filter(acl => !isDeny(acl) && !withheld.has(acl))
   const refusedOthers = await createMissing(parts, [...placeholders, ...allows], present)
+  await adoptFenceAllows(parts, allows)
 
   const keep = [...except(atSource, creations).filter(acl => !withheld.has(acl)), ...placeholders]
   const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
@@ -203,6 +204,13 @@ function refused({ refusals }: AclSyncParts, acl: AclBinding, code: string): Tas
 
 const disabled = (message: string): TaskError => ({ code: 'SECURITY_DISABLED_ERROR', message })
 
+/** The link owns a fence's ALLOW that the source has too, so that it stays when the fence is removed. */
+async function adoptFenceAllows(parts: AclSyncParts, wanted: readonly AclBinding[]): Promise<void> {
+  const ofFences = new Set(brokerFence(parts.destination)?.obsoleteAllows?.().map(aclText))
+  const adopted = wanted.filter(acl => ofFences.has(aclText(acl)) && !parts.desired.ownsAcl(parts.linkId, acl))
+  for (const portion of portions(adopted)) await own(parts, portion)
+}
+
 /** What another link created and this one wants as well: it stays until both have dropped it. */
 function shared(
   { desired, linkId }: AclSyncParts,
@@ -224,7 +232,7 @@ function gone({ desired, destination, linkId, filters }: AclSyncParts, keep: rea
   const ofFences = (brokerFence(destination)?.obsoleteAllows?.() ?? []).filter(
     allow => !desired.isAclOwnedByAnother(linkId, allow) && owned.some(acl => sharesResource(acl, allow)),
   )
-  return without([...owned, ...ofFences], keep)
+  return without([...owned, ...without(ofFences, owned)], keep)
 }
 
 const own = ({ linkChanges, linkId }: AclSyncParts, acls: readonly AclBinding[]): Promise<void> =>

@@ -3,6 +3,8 @@
  * mirror. ACL sync leaves them out.
  */
 import type { AclBinding } from '../../ports/index.ts'
+import type { DesiredState } from '../../state/desired-state.ts'
+import { allowEveryone } from './write-block-acls.ts'
 
 const TOPIC = 2
 const LITERAL = 3
@@ -15,6 +17,10 @@ export const withoutFenceAcls = (
   acls: readonly AclBinding[],
   isMirror: (topic: string) => boolean,
 ): readonly AclBinding[] => acls.filter(acl => !(isOfFence(acl) && isMirror(acl.resourceName)))
+
+/** True if a link has synced the same ALLOW entry that a fence of this cluster puts on the topic. */
+export const hasSyncedAllow = (desired: DesiredState, topic: string): boolean =>
+  desired.links().some(({ linkId }) => desired.ownsAcl(linkId, allowEveryone(topic)))
 
 /** DENY WRITE, or ALLOW ALL, to everybody on one topic. */
 function isOfFence({ resourceType, patternType, principal, host, operation, permissionType }: AclBinding): boolean {

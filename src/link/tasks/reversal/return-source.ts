@@ -9,6 +9,7 @@ import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
+import { hasSyncedAllow } from '../acls/fence-acls.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { tell, topicOf } from './reversal-parts.ts'
 
@@ -48,9 +49,10 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
   if (!record || record.topicId !== (id.topicId ?? record.topicId) || !isReturning(record) || !record.reversal) return
   const { topicId, trueConfigs: configs, reversal } = record
   const { plan, writers, givenUp: reason = '' } = reversal
+  const keepsAllow = hasSyncedAllow(desired, id.mirrorTopic)
   try {
     if (writers === 'admitted') await brokerFence(destination)?.unstage({ topicId, plan })
-    else await destination.fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs })
+    else await destination.fence.release({ topicId, verb: 'failover', plan, endOffsets: [], configs, keepsAllow })
   } catch (error) {
     await tell(parts, topicOf(record), `rolling back: ${messageOf(error)}`)
     throw error
