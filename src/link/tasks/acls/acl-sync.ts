@@ -39,7 +39,8 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
   const here = destination.acls()
   if (here.kind === 'security-disabled') return [disabled('this cluster has no authorizer (authorizer.class.name)')]
-  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls), parts.isMirrorAtSource)
+  const blocks = parts.desired.link(parts.linkId)?.cutover?.blocks
+  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.isMirrorAtSource)
   return await reconcile(parts, {
     atSource,
     present: new Set(here.acls.map(aclText)),
