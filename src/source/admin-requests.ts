@@ -32,6 +32,7 @@ export function sourceAdmin(pool: BrokerPool, client: BrokerClient, timeout: Api
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
     lastTimestamps: (topics, signal) => timeout.run(stop => lastTimestamps(pool, topics, stop), signal),
+    ownUserNames: () => pool.userNames(),
     scramUsers: signal => timeout.run(stop => scramUsers(pool, stop), signal),
   }
 }

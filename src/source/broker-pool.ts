@@ -71,6 +71,11 @@ export class BrokerPool {
     return [...this.#brokers.values()]
   }
 
+  /** The link's own user names at the source, as far as its credentials reveal them. */
+  userNames(): Promise<string[]> {
+    return this.#security.userNames()
+  }
+
   broker(id: number): SourceBroker | undefined {
     return this.#brokers.get(id)
   }

@@ -16,7 +16,7 @@ import {
   type SourceConnectionSettings,
   SourceError,
   type SourceFetcher,
-  type SourceGroup,
+  type SourceGroupListing,
   type SourceGroupOffsets,
   type SourceProbe,
   type SourceSurvey,
@@ -101,7 +101,7 @@ class KafkaSourceCluster implements SourceCluster {
     this.#pool = pool
     this.#leaders = leaders
     this.#topics = new SourceTopics(pool)
-    this.#groups = new SourceGroups(pool, connections)
+    this.#groups = new SourceGroups(pool, connections, clock)
     this.#transactions = new SourceTransactions(pool, connections)
     this.#throttle = new FetchThrottle(clock)
     this.#bounded = new ApiTimeout({ clock, timeoutMs: settings.apiTimeoutMs })
@@ -170,7 +170,7 @@ class KafkaSourceCluster implements SourceCluster {
     return this.#bounded.run(stop => this.#leaders.endOfEpoch(topic, partition, { ...question, signal: stop }), signal)
   }
 
-  listGroups(signal?: AbortSignal): Promise<SourceGroup[]> {
+  listGroups(signal?: AbortSignal): Promise<SourceGroupListing> {
     return this.#bounded.run(stop => this.#groups.list(stop), signal)
   }
 

@@ -1,11 +1,10 @@
 /** Lists the groups of a source cluster and reads their offsets from their coordinators. */
-import { checked } from '../client/broker-error.ts'
+import { checked, hasErrorCode } from '../client/broker-error.ts'
 import {
   type Coordinators,
   describeShareGroupOffsets,
   findCoordinators,
   hasOffset,
-  listGroups,
   offsetFetch,
   type PartitionOffset,
 } from '../client/group-requests.ts'
@@ -17,36 +16,45 @@ import {
   perBroker,
 } from '../client/shared-requests.ts'
 import { abortable } from '../core/abort.ts'
-import type { GroupOffset, SourceError, SourceGroup, SourceGroupOffsets } from '../link/ports/index.ts'
+import type { Clock } from '../core/clock.ts'
+import type { GroupOffset, SourceError, SourceGroupListing, SourceGroupOffsets } from '../link/ports/index.ts'
+import { ErrorCode } from '../protocol/errors.ts'
 import { DescribeShareGroupOffsetsApi } from '../protocol/messages/90-describe-share-group-offsets.ts'
 import type { BrokerPool } from './broker-pool.ts'
+import { GroupLister, type GroupListerParts } from './group-listing.ts'
 import { sourceErrorOf } from './source-error-of.ts'
 import { metadataOf } from './topic-requests.ts'
 
 type ReadOffsets = BrokerCall<string, PartitionOffset[]>
 
+/** With these errors, a partition has no offset that the link could sync. With any other, its offset is unknown. */
+const NO_OFFSET: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+])
+
 export class SourceGroups {
   readonly #pool: BrokerPool
-  readonly #list: NamesCall<SourceGroup[]>
+  readonly #lister: GroupLister
+  readonly #list: NamesCall<SourceGroupListing>
   readonly #findCoordinators: NamesCall<Coordinators>
   readonly #committed: ReadOffsets
   readonly #shareStarts: ReadOffsets
 
-  constructor(pool: BrokerPool, connections: Connections) {
+  constructor(pool: BrokerPool, connections: Connections, clock: Clock) {
     this.#pool = pool
-    this.#list = mergingNames(async (_, signal) => {
-      const { brokers } = await metadataOf(pool, [], { signal })
-      return (await Promise.all(brokers.map(async ({ id }) => listGroups(await connections.to(id), id)))).flat()
-    })
-    this.#findCoordinators = mergingNames((ids, signal) =>
-      pool.sendToAny(to => findCoordinators(to, ids, { signal }), signal),
-    )
+    const find: NamesCall<Coordinators> = (ids, signal) =>
+      pool.sendToAny(to => findCoordinators(to, ids, { signal }), signal)
+    const metadata: GroupListerParts['metadata'] = (names, signal) => metadataOf(pool, names, { signal })
+    this.#lister = new GroupLister({ metadata, findCoordinators: find, connections, clock })
+    this.#list = mergingNames((_, signal) => this.#lister.list(signal))
+    this.#findCoordinators = mergingNames(find)
     this.#committed = perBroker(connections, offsetFetch)
     this.#shareStarts = perBroker(connections, describeShareGroupOffsets)
   }
 
-  /** Rejects if any broker fails, because its groups would appear deleted. */
-  list(signal: AbortSignal): Promise<SourceGroup[]> {
+  list(signal: AbortSignal): Promise<SourceGroupListing> {
     return this.#list([], signal)
   }
 
@@ -68,9 +76,15 @@ export class SourceGroups {
     const reads = groupIds.map(async groupId => {
       try {
         const { nodeId } = checked(`FindCoordinator for group ${groupId}`, coordinators.get(groupId))
-        offsets.set(groupId, (await read(nodeId, groupId)).filter(hasOffset))
+        this.#lister.describableGroup ??= groupId
+        const partitions = await read(nodeId, groupId)
+        for (const each of partitions)
+          if (!NO_OFFSET.has(each.errorCode))
+            checked(`Reading group ${groupId} in ${each.topic}-${each.partition}`, each)
+        offsets.set(groupId, partitions.filter(hasOffset))
       } catch (error) {
-        failures.set(groupId, sourceErrorOf(error))
+        if (hasErrorCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) offsets.set(groupId, [])
+        else failures.set(groupId, sourceErrorOf(error))
       }
     })
     await abortable(Promise.all(reads), signal)

@@ -39,12 +39,14 @@ export class SourceTransactions {
     if (leader < 0)
       throw new BrokerError(`DescribeProducers for ${topic.name}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE)
     const producers = await this.#describeProducers(leader, { topic: topic.name, partition }, signal)
-    const transactions = producers.map(async ({ producerId, transactionStart: startOffset }) => {
+    const transactions = producers.map(async ({ producerId, transactionStart: startOffset, lastTimestamp }) => {
       if (startOffset === undefined) return []
       // Any broker may be the coordinator.
       const lists = this.#pool.brokers.map(({ id }) => this.#listTransactions(id, producerId, signal))
       const [listed] = fulfilled(await Promise.allSettled(lists))
-      return [{ partition, producerId, startOffset, transactionalId: listed?.transactionalId }]
+      const { transactionalId, transactionState: state } = listed ?? {}
+      const lastWriteMs = lastTimestamp < 0n ? undefined : Number(lastTimestamp)
+      return [{ partition, producerId, startOffset, transactionalId, lastWriteMs, state }]
     })
     return (await Promise.all(transactions)).flat()
   }

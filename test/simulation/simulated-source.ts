@@ -114,7 +114,8 @@ class SimulatedSourceCluster implements SourceCluster {
 
   async listGroups(signal?: AbortSignal) {
     await this.#ask(signal)
-    return [...this.#parts.model.groups.keys()].map(groupId => ({ groupId, protocolType: 'consumer', type: 'classic' }))
+    const ids = [...this.#parts.model.groups.keys()]
+    return { groups: ids.map(groupId => ({ groupId, protocolType: 'consumer', type: 'classic' })) }
   }
 
   async shareGroupOffsets(): Promise<undefined> {}

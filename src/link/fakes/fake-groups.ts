@@ -1,11 +1,12 @@
 /** Groups of clusters in memory: what they have, and whether they have members; FakeCluster and FakeSource keep them. */
-import type {
-  DestinationGroup,
-  DestinationShareGroups,
-  GroupCommit,
-  GroupOffset,
-  SourceGroupOffsets,
-  SourceGroups,
+import {
+  type DestinationGroup,
+  type DestinationShareGroups,
+  type GroupCommit,
+  type GroupOffset,
+  SourceError,
+  type SourceGroupOffsets,
+  type SourceGroups,
 } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 
@@ -38,34 +39,47 @@ export type PlacedOffsets = Map<
   Map<string, number | { readonly offset: number; readonly leaderEpoch?: number; readonly metadata?: string }>
 >
 
+interface GroupsOfSource {
+  readonly groups: PlacedOffsets
+  readonly shareGroups: PlacedOffsets | undefined
+  readonly offlineGroups: ReadonlySet<string>
+  readonly groupStates: ReadonlyMap<string, string>
+}
+
 /** The groups of a source; `ask` throws where it cannot be reached. */
-export const sourceGroups = (
-  source: { readonly groups: PlacedOffsets; readonly shareGroups: PlacedOffsets | undefined },
-  ask: () => void,
-): SourceGroups => ({
-  listGroups: async () => {
-    ask()
-    const consumers = [...source.groups.keys()].map(groupId => ({ groupId, protocolType: 'consumer', type: 'classic' }))
-    const shares = [...(source.shareGroups?.keys() ?? [])].map(groupId => {
-      return { groupId, protocolType: 'share', type: 'share' }
-    })
-    return [...consumers, ...shares]
-  },
-  groupOffsets: async groupIds => {
-    ask()
-    return offsetsOf(source.groups, groupIds, groupId => `of ${groupId}`)
-  },
-  shareGroupOffsets: async groupIds => {
-    ask()
-    return source.shareGroups && offsetsOf(source.shareGroups, groupIds, () => '')
-  },
-})
+export function sourceGroups(source: GroupsOfSource, ask: () => void): SourceGroups {
+  const problem = new SourceError('retriable', 'a group coordinator is offline')
+  const isOnline = (groupId: string) => !source.offlineGroups.has(groupId)
+  const read = (groups: PlacedOffsets, ids: readonly string[], metadataOf: (groupId: string) => string) => ({
+    offsets: offsetsOf(groups, ids.filter(isOnline), metadataOf),
+    failures: new Map(ids.filter(id => !isOnline(id)).map(id => [id, problem])),
+  })
+  return {
+    listGroups: async () => {
+      ask()
+      const listed = (groups: PlacedOffsets | undefined, protocolType: string, type: string) =>
+        [...(groups?.keys() ?? [])]
+          .filter(isOnline)
+          .map(groupId => ({ groupId, protocolType, type, state: source.groupStates.get(groupId) ?? '' }))
+      const groups = [...listed(source.groups, 'consumer', 'classic'), ...listed(source.shareGroups, 'share', 'share')]
+      return { groups, ...(source.offlineGroups.size > 0 && { problem }) }
+    },
+    groupOffsets: async groupIds => {
+      ask()
+      return read(source.groups, groupIds, groupId => `of ${groupId}`)
+    },
+    shareGroupOffsets: async groupIds => {
+      ask()
+      return source.shareGroups && read(source.shareGroups, groupIds, () => '')
+    },
+  }
+}
 
 function offsetsOf(
   groups: PlacedOffsets,
   groupIds: readonly string[],
   metadataOf: (groupId: string) => string,
-): SourceGroupOffsets {
+): SourceGroupOffsets['offsets'] {
   const offsets = groupIds.map(groupId => {
     const committed = [...(groups.get(groupId) ?? [])].map(([place, offset]) => {
       const [topic = '', partition = ''] = place.split('/')
@@ -74,5 +88,5 @@ function offsetsOf(
     })
     return [groupId, committed] as const
   })
-  return { offsets: new Map(offsets), failures: new Map() }
+  return new Map(offsets)
 }

@@ -16,6 +16,7 @@ export class FakeSourceAdmin implements SourceAdmin {
   /** By producer id, the timestamp of its last record. */
   readonly producers = new Map<bigint, number>()
   users: string[] = []
+  ownUsers: string[] = []
   hasAlter = true
   /** Wraps each change of ACLs, so that a test can refuse it or crash at it. */
   effect = async (change: () => void): Promise<void> => change()
@@ -56,6 +57,10 @@ export class FakeSourceAdmin implements SourceAdmin {
 
   async lastTimestamps(): Promise<Map<bigint, number>> {
     return new Map(this.producers)
+  }
+
+  async ownUserNames(): Promise<string[]> {
+    return this.ownUsers
   }
 
   async scramUsers(): Promise<string[]> {

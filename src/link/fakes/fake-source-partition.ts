@@ -1,6 +1,6 @@
 /** One partition of the source in memory; tests change it as they like. */
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import type { EpochEnd } from '../ports/index.ts'
+import type { EpochEnd, SourceTransaction } from '../ports/index.ts'
 
 export class FakeSourcePartition {
   logStartOffset = 0
@@ -10,6 +10,8 @@ export class FakeSourcePartition {
   openSince: number | undefined
   /** Of the producer that has it open, where the source tells. */
   transactionalId: string | undefined
+  /** By default, the open transaction was written just now. */
+  transaction: Partial<SourceTransaction> = {}
   batches: Buffer[] = []
   /** If set, fetches are redirected to broker 2, whose cleaner has left these batches. Broker 1 is the leader. */
   follower: FakeSourcePartition | undefined

@@ -51,6 +51,10 @@ export class FakeSource implements SourceClusterFactory {
   readonly groups: PlacedOffsets = new Map()
   /** Start offsets of share groups in the same way; undefined: the source has no share groups. */
   shareGroups: PlacedOffsets | undefined = new Map()
+  /** Groups whose coordinator is offline. */
+  readonly offlineGroups = new Set<string>()
+  /** The states that ListGroups reports. */
+  readonly groupStates = new Map<string, string>()
   /** Set: every question fails with it. */
   failure: { readonly failure: SourceFailure; readonly message: string } | undefined
   /** Set: questions fail with it, while fetches go on. */
@@ -177,8 +181,9 @@ export class FakeSource implements SourceClusterFactory {
         return partitions.flatMap(partition => {
           const found = this.topics.get(topic)?.partitions[partition]
           if (found?.openSince === undefined) return []
-          const { openSince: startOffset, transactionalId } = found
-          return [{ partition, producerId: 9n, startOffset, transactionalId }]
+          const { openSince: startOffset, transactionalId, transaction } = found
+          const lastWriteMs = this.#clock.nowMs()
+          return [{ partition, producerId: 9n, startOffset, transactionalId, lastWriteMs, ...transaction }]
         })
       },
       describeAcls: async () => {

@@ -12,6 +12,14 @@ export interface SourceGroup {
   readonly state?: string
 }
 
+export interface SourceGroupListing {
+  readonly groups: readonly SourceGroup[]
+  /** Set if groups may be missing from the list, because their coordinator is offline or did not respond. */
+  readonly problem?: SourceError
+  /** The link lacks the permissions to find out whether a coordinator is offline. */
+  readonly isUnverified?: boolean
+}
+
 /** Does it keep offsets as a group of consumers does? Streams groups do. */
 export const commitsOffsets = ({ type, protocolType }: Pick<SourceGroup, 'type' | 'protocolType'>): boolean =>
   type !== 'share' && (protocolType === 'consumer' || protocolType === '' || type === 'streams')
@@ -56,8 +64,8 @@ export type GroupCommit =
 
 /** What a source cluster tells of its groups. */
 export interface SourceGroups {
-  /** All groups of all coordinators. */
-  listGroups(signal?: AbortSignal): Promise<SourceGroup[]>
+  /** The groups of all coordinators that respond. */
+  listGroups(signal?: AbortSignal): Promise<SourceGroupListing>
   /** Committed offsets of these groups. */
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets>
   /** Where these share groups start to read (KIP-932); undefined: the source cannot tell (before Kafka 4.1). */

@@ -150,5 +150,7 @@ export interface SourceAdmin {
    * what the source does not support or permit.
    */
   lastTimestamps(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<bigint, number>>
+  /** The users that the link authenticates as, without `User:`. Empty if its credentials do not reveal one. */
+  ownUserNames(): Promise<readonly string[]>
   scramUsers(signal: AbortSignal): Promise<readonly string[]>
 }

@@ -15,6 +15,10 @@ export interface SourceTransaction {
   readonly startOffset: number
   /** undefined = its coordinator did not tell. */
   readonly transactionalId: string | undefined
+  /** The timestamp of the producer's last record, which the producer may have chosen. */
+  readonly lastWriteMs?: number | undefined
+  /** The coordinator's state for the producer, such as Ongoing. Undefined if it is not reported. */
+  readonly state?: string | undefined
 }
 
 /** What has become of transactions that were to be aborted. */

@@ -3,16 +3,19 @@
  * previews of promotes ask with the same parts.
  */
 import type { Uuid } from '../../core/uuid.ts'
+import type { TaskError } from '../api/statuses.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { parseNameFilters } from '../config/name-filters.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
-import { type GroupKind, groupKinds } from '../tasks/groups/group-kinds.ts'
+import { type GroupKind, groupKinds, kindOf } from '../tasks/groups/group-kinds.ts'
 import { syncGroupOffsets } from '../tasks/groups/group-offsets-sync.ts'
 import { keepGroupOffsets } from '../tasks/groups/group-offsets-upkeep.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { rewindReason } from '../tasks/groups/plan-group.ts'
 import { syncRemoteMirrorOffsets } from '../tasks/groups/remote-mirror-offsets.ts'
 import { localMirrors } from '../tasks/groups/synced-topics.ts'
 import type { Round } from '../tasks/merged-rounds.ts'
@@ -31,10 +34,28 @@ export interface GroupSyncingLink {
 
 /** One round over offsets of groups in mirrors of the link. */
 export function groupOffsetsRound(parts: Parts, link: GroupSyncingLink, kind: GroupKind): Round {
-  return (mirrors, signal) => {
+  return async (mirrors, signal) => {
     const roundParts = { ...groupsOf(parts, link, kind), signal }
-    return syncGroupOffsets(roundParts, localMirrors(roundParts, mirrors))
+    const errors = await syncGroupOffsets(roundParts, localMirrors(roundParts, mirrors))
+    return [...errors, ...rewindErrors(link, kind, mirrors)]
   }
+}
+
+/** A conflict is no error while a topic is mirrored. A promote must wait for it, or the group would repeat its work. */
+function rewindErrors(
+  { groupStates }: GroupSyncingLink,
+  kind: GroupKind,
+  mirrors: readonly MirrorRecord[],
+): TaskError[] {
+  const promoted = new Set(mirrors.filter(({ state }) => state === 'PENDING_STOPPED').map(each => each.mirrorTopic))
+  if (promoted.size === 0) return []
+  return groupStates
+    .all()
+    .flatMap(({ group, topic, topicType, commit, rewind }) =>
+      rewind && topicType === 'LOCAL_MIRROR' && promoted.has(topic) && kindOf(commit) === kind
+        ? { code: 'MISCONFIGURATION_ERROR', message: `topic ${topic}: ${rewindReason(group, rewind)}` }
+        : [],
+    )
 }
 
 /** One round of the upkeep of synced offsets. It runs in every state of the link. */

@@ -68,6 +68,14 @@ export class SyncTask {
     this.#running = this.#run()
   }
 
+  /** Resolves when a run that began after this call has ended. */
+  async runNow(): Promise<void> {
+    const earlier = this.#running
+    this.start()
+    await earlier
+    await this.#running
+  }
+
   /** Resolves when nothing of it runs any more. */
   async stop(): Promise<void> {
     this.#stopping.abort()

@@ -37,6 +37,7 @@ export function recordedView(status: GroupOffsetStatus, nowMs: number): GroupOff
   const {
     commit,
     readProblem: _,
+    rewind: __,
     confirmedTimeMs,
     syncedOffset = null,
     syncedTimeMs = null,

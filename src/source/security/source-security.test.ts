@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { ManualClock } from '../../core/clock.ts'
 import { type SecretBox, SecretBoxError, SourceError, type SourceFailure } from '../../link/ports/index.ts'
-import { makeAuthority } from '../../network/tls/fakes/test-certificates.ts'
+import { makeAuthority, makeCertificate } from '../../network/tls/fakes/test-certificates.ts'
 import { resolveReferences } from './secret-references.ts'
 import { SourceSecurity } from './source-security.ts'
 
@@ -114,4 +114,19 @@ test('TLS takes certificates from properties, and what it lacks is a TLS failure
 
 test('nothing is asked of a plain connection', async () => {
   deepEqual(await security({}).forConnection(), { tls: undefined, login: undefined })
+})
+
+test("the link's user name comes from its SASL properties, or else from its certificate", async () => {
+  const sasl = { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'SCRAM-SHA-512' }
+  const config = seal(jaas('username="link" password="hunter2"'))
+  deepEqual(await security({ ...sasl, 'sasl.jaas.config': config }).userNames(), ['link'])
+  const { key, certificate } = makeCertificate({
+    name: [
+      ['O', 'Test'],
+      ['CN', 'link'],
+    ],
+  })
+  const tls = { 'ssl.keystore.type': 'PEM', 'ssl.keystore.key': key, 'ssl.keystore.certificate.chain': certificate }
+  deepEqual(await security({ 'security.protocol': 'SSL', ...tls }).userNames(), ['CN=link,O=Test'])
+  deepEqual(await security({}).userNames(), [])
 })

@@ -1,5 +1,6 @@
 /** What a link's security properties mean for a connection: TLS and the login, read anew for each; the broker pool asks it. */
 
+import { X509Certificate } from 'node:crypto'
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { parseJaas } from '../../core/jaas.ts'
@@ -56,6 +57,21 @@ export class SourceSecurity {
     const { texts, redact } = await this.#resolve('sasl.', 'login')
     const { options } = parseJaas(texts['sasl.jaas.config'] ?? '')
     return { tls, basic: { credentials: `${options.get('username')}:${options.get('password')}`, redact } }
+  }
+
+  /**
+   * The user names that Kafka's default rules derive from the link's credentials. Empty if they name none, as with a
+   * token. Rejects with SourceError.
+   */
+  async userNames(): Promise<string[]> {
+    const { tls, login } = await this.forConnection()
+    if (!login) {
+      const cert = tls?.options.cert
+      return typeof cert === 'string' ? [new X509Certificate(cert).subject.split('\n').reverse().join(',')] : []
+    }
+    const jaas = (await this.#resolve('sasl.', 'login')).texts['sasl.jaas.config']
+    const options = jaas === undefined ? undefined : parseJaas(jaas).options
+    return [options?.get('username'), options?.get('principal')?.split(/[/@]/)[0]].filter(name => name !== undefined)
   }
 
   async #tls(): Promise<ClientTls> {

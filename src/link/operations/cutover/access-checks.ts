@@ -2,7 +2,7 @@
 
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
 import { listed } from '../../api/errors.ts'
-import { aclResourceTypes, aclText } from '../../ports/acl-names.ts'
+import { aclOperations, aclResourceTypes, aclText } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls } from '../../ports/index.ts'
 import { formatAcl, sharesResource } from '../../tasks/acls/withheld-acls.ts'
 import { denyWrites, withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
@@ -20,8 +20,27 @@ function relevantAcls(link: CutoverLink, atSource: ClusterAcls): AclBinding[] {
   })
 }
 
-export function checkAcls(link: CutoverLink, atSource: ClusterAcls): Finding[] {
-  const wanted = relevantAcls(link, atSource)
+/** The permissions that a link uses, by resource type. */
+const LINK_OPERATIONS: Readonly<Record<string, readonly string[]>> = {
+  TOPIC: ['READ', 'DESCRIBE', 'DESCRIBE_CONFIGS'],
+  GROUP: ['DESCRIBE'],
+  CLUSTER: ['DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER'],
+  TRANSACTIONAL_ID: ['DESCRIBE'],
+}
+
+/** The link's own principals, which the destination does not need. One with other ACLs may serve an application too. */
+async function linkOnlyPrincipals(link: CutoverLink, acls: readonly AclBinding[]): Promise<Set<string>> {
+  const principals = new Set((await link.source.admin.ownUserNames()).map(user => `User:${user}`))
+  for (const { principal, resourceType, operation } of acls)
+    if (!LINK_OPERATIONS[aclResourceTypes[resourceType] ?? '']?.includes(aclOperations[operation] ?? ''))
+      principals.delete(principal)
+  return principals
+}
+
+export async function checkAcls(link: CutoverLink, atSource: ClusterAcls): Promise<Finding[]> {
+  const relevant = relevantAcls(link, atSource)
+  const own = await linkOnlyPrincipals(link, relevant)
+  const wanted = relevant.filter(({ principal }) => !own.has(principal))
   if (wanted.length === 0) return []
   const here = link.destination.acls()
   if (here.kind !== 'acls')
@@ -43,14 +62,19 @@ export function checkAcls(link: CutoverLink, atSource: ClusterAcls): Finding[] {
 /** Kafka lists only SCRAM users. Other principals are known from their ACLs. */
 export async function checkUsers(link: CutoverLink, atSource: ClusterAcls): Promise<Finding[]> {
   const scram = new Set(await link.source.admin.scramUsers(link.signal))
-  const named = relevantAcls(link, atSource).flatMap(({ principal }) => /^User:(.+)$/.exec(principal)?.[1] ?? [])
+  const acls = relevantAcls(link, atSource)
+  const own = await linkOnlyPrincipals(link, acls)
+  const named = acls.flatMap(({ principal }) => /^User:(.+)$/.exec(principal)?.[1] ?? [])
   return [...new Set([...scram, ...named])]
     .filter(user => user !== '*' && user !== 'ANONYMOUS' && !link.destination.hasLogin(user))
-    .map(user =>
-      scram.has(user)
-        ? finding('WARNING', `User:${user}`, 'The user has SCRAM credentials only at the source.')
-        : finding('INFO', `User:${user}`, 'The user does not use SCRAM. Test its authentication at the destination.'),
-    )
+    .map(user => {
+      const principal = `User:${user}`
+      if (own.has(principal))
+        return finding('INFO', principal, 'The link authenticates as this user. The destination does not need it.')
+      return scram.has(user)
+        ? finding('WARNING', principal, 'The user has SCRAM credentials only at the source.')
+        : finding('INFO', principal, 'The user does not use SCRAM. Test its authentication at the destination.')
+    })
 }
 
 export async function checkAlterPermission({ source, signal }: CutoverLink): Promise<Finding[]> {

@@ -5,12 +5,19 @@ import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import type { GroupActivity } from '../../tasks/groups/group-activity.ts'
 import type { AclCreations } from './acl-creations.ts'
+
+/** Longer than the default transaction.timeout.ms, after which the source aborts the transaction of a dead producer. */
+export const TIMEOUT_MS = 120_000
+/** Shortened if the block is seen to bind the producers. */
+export const QUIET_PERIOD_MS = 10_000
 
 export interface CutoverLink {
   readonly source: SourceCluster
   readonly destination: Destination
   readonly configs: LinkConfigs
+  readonly groupActivity: GroupActivity
   readonly clock: Clock
   readonly signal: AbortSignal
   /** The selected mirrors that exist. */
@@ -24,6 +31,8 @@ export interface DrivenLink extends CutoverLink {
   readonly creations: AclCreations
   /** Runs the partition sync now. */
   syncPartitions(): void
+  /** Warnings that name the source topics which match the selection but are not cut over. Never rejects. */
+  leftBehind(): Promise<string[]>
 }
 
 /** Everything that changes the write blocks of a link runs in this queue. */

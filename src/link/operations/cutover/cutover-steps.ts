@@ -98,7 +98,7 @@ async function promote(link: CutoverLink): Promise<string | undefined> {
   return pending > 0 ? `${pending} of ${link.mirrors.length} topics are not writable yet` : undefined
 }
 
-async function complete(link: CutoverLink, cutover: CutoverRecord): Promise<StepResult> {
+async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepResult> {
   const deleted = deletedTopics(link, cutover)
   const warnings = warning('These mirror topics were deleted during the promote', deleted)
   const writableMs = link.mirrors.reduce((last, { stateTimeMs }) => Math.max(last, stateTimeMs), -1)
@@ -107,17 +107,19 @@ async function complete(link: CutoverLink, cutover: CutoverRecord): Promise<Step
   const pending = await liftBlock(link, orphans)
   if (pending) return pending
   const kept = withoutBlocks(cutover.blocks, orphans)
+  const leftBehind = link.leftBehind()
   try {
     const [strandedRecords, groups, blocks] = await withDeadline(link.clock, FINAL_CHECK_TIMEOUT_MS, signal => {
       const bounded = { ...link, signal }
       return Promise.all([countStranded(bounded), readingGroups(bounded), checkedBlocks(bounded, kept)])
     })
     const active = groups.filter(group => group.isActive).map(group => group.groupId)
-    warnings.push(...warning('These groups are still active at the source, and later commits are not synced', active))
+    warnings.push(...warning('These groups were just active at the source. Later commits there are not synced', active))
+    warnings.push(...(await leftBehind))
     return { state: 'COMPLETED', writableMs, strandedRecords, warnings, blocks }
   } catch (error) {
     if (link.clock.nowMs() < writableMs + FINAL_CHECK_MS) throw error
-    warnings.push(`The source could not be checked after the promote: ${messageOf(error)}`)
+    warnings.push(`The source could not be checked after the promote: ${messageOf(error)}`, ...(await leftBehind))
     return { state: 'COMPLETED', writableMs, warnings, blocks: kept, hadSteadyWriters: false }
   }
 }

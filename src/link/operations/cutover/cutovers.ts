@@ -31,9 +31,23 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { runningCutoverText } from '../../views/cutover-view.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { withdrawPromotes } from '../mirrors/promote-mirror.ts'
+import {
+  leftBehindWarnings,
+  pollTopics,
+  type UnmirroredTopic,
+  unmirroredTopics,
+} from '../mirrors/topics-left-behind.ts'
 import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
-import { CutoverFailure, type CutoverLink, cutoverQueue, finding, hasBegunToStop } from './cutover-link.ts'
+import {
+  CutoverFailure,
+  type CutoverLink,
+  cutoverQueue,
+  finding,
+  hasBegunToStop,
+  QUIET_PERIOD_MS,
+  TIMEOUT_MS,
+} from './cutover-link.ts'
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
 import { Drain } from './drain.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
@@ -62,10 +76,8 @@ interface Run extends Observations {
   readonly creations: AclCreations
 }
 
-/** Longer than the default transaction.timeout.ms, after which the source aborts the transaction of a dead producer. */
-const TIMEOUT_MS = 120_000
-/** Shortened if the block is seen to bind the producers. */
-const QUIET_PERIOD_MS = 10_000
+/** A check waits this long for a mirror that it has just created to catch up. */
+const NEW_MIRROR_MS = 10_000
 /** A step that is abandoned after this long was waiting for the source. */
 const SILENCE_MS = 2000
 const POLL_MS = 100
@@ -100,6 +112,9 @@ export class Cutovers implements CutoversApi {
   async check(name: string, request: CutoverRequest): Promise<Readiness> {
     const { desired, topicConfigs } = this.#context
     const link = requireLink(this.#context, name)
+    const unmirrored = this.#poll(link, request.selection)
+    // The check of topics reports a failure.
+    await unmirrored.catch(() => {})
     const running = this.#runningTopics(link, request.selection)
     const topics = 'names' in request.selection ? request.selection.names : running
     const viewOf = (topic: string) => desired.mirror(link.linkId, topic) && this.#engine.describeMirror(name, topic)
@@ -109,6 +124,7 @@ export class Cutovers implements CutoversApi {
       mirrorViews: new Map(topics.map(topic => [topic, viewOf(topic)])),
       groupOffsets: this.#engine.listGroupOffsets(name),
       topicConfigs,
+      unmirrored,
     }
     const report = await checkReadiness(checked, request)
     const message = runningCutoverText(desired.link(link.linkId)?.cutover)
@@ -176,6 +192,31 @@ export class Cutovers implements CutoversApi {
 
   unblock(name: string, request: UnblockRequest): Promise<UnblockResult> {
     return this.#blocks.unblock(name, request)
+  }
+
+  /** Mirrors the selected topics that are newer than the link's last poll. Returns those that still have no mirror. */
+  async #poll(link: LinkRecord, selection: MirrorSelection): Promise<UnmirroredTopic[]> {
+    const { clock, desired } = this.#context
+    const { signal } = this.#term
+    const known = new Set(this.#runningTopics(link, selection).filter(topic => desired.mirror(link.linkId, topic)))
+    const unmirrored = await pollTopics(this.#context, link, selection)
+    const created = this.#runningTopics(link, selection).filter(topic => !known.has(topic))
+    const isBehind = (topic: string): boolean =>
+      desired.mirror(link.linkId, topic) !== undefined && this.#engine.describeMirror(link.name, topic).lagMs === null
+    const untilMs = clock.monotonicMs() + NEW_MIRROR_MS
+    while (created.some(isBehind) && clock.monotonicMs() < untilMs && !signal.aborted)
+      await sleep(clock, POLL_MS, signal)
+    return unmirrored
+  }
+
+  /** A topic that was created during the cutover stays behind too, even if it has a mirror by now. */
+  async #leftBehind(link: LinkRecord, { pattern }: CutoverRecord): Promise<string[]> {
+    if (pattern === null) return []
+    const selection = { pattern }
+    const running = () =>
+      this.#runningTopics(link, selection).flatMap(topic => this.#context.desired.mirror(link.linkId, topic) ?? [])
+    const unmirrored = unmirroredTopics(this.#context, link, { selection })
+    return await leftBehindWarnings(unmirrored.then(topics => [...running(), ...topics]))
   }
 
   async #plan(link: LinkRecord, request: CutoverRequest): Promise<CutoverRecord> {
@@ -261,7 +302,9 @@ export class Cutovers implements CutoversApi {
       return { state: 'DRAINING' }
     const step = (signal: AbortSignal): Promise<StepResult> => {
       const syncPartitions = () => this.#context.runtime(linkId)?.task('PartitionSync')?.start()
-      return runStep({ ...this.#open(record, topics, signal), creations: run.creations, syncPartitions }, cutover, run)
+      const leftBehind = () => this.#leftBehind(record, cutover)
+      const link = { ...this.#open(record, topics, signal), creations: run.creations, syncPartitions, leftBehind }
+      return runStep(link, cutover, run)
     }
     try {
       return await (isReversible() ? this.#interruptible(linkId, cutover, step) : step(this.#term.signal))
@@ -327,6 +370,7 @@ export class Cutovers implements CutoversApi {
       clock,
       mirrors,
       configs: runtime.configs,
+      groupActivity: runtime.groupStates.activity,
       signal,
       promote: ({ validateOnly }) => {
         const options = { selection, validateOnly, together: !validateOnly, signal }

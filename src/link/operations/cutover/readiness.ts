@@ -8,9 +8,12 @@ import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { brokerFence } from '../../ports/index.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
+import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
-import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
-import { readingGroups } from './source-groups.ts'
+import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
+import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
+import { readGroups } from './source-groups.ts'
+import { checkTransactions } from './transaction-check.ts'
 
 export interface CheckedLink extends CutoverLink {
   readonly view: LinkView
@@ -18,10 +21,14 @@ export interface CheckedLink extends CutoverLink {
   readonly mirrorViews: ReadonlyMap<string, MirrorView | undefined>
   readonly groupOffsets: readonly GroupOffsetView[]
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
+  /** The source topics that match the selection, and have no mirror after a poll. */
+  readonly unmirrored: Promise<readonly UnmirroredTopic[]>
 }
 
 const LAG_MS_MAX = 10_000
 const MARGIN_MS = 5000
+/** Some checks watch the source for 6 seconds. */
+const TIMEOUT_MS_MIN = 10_000
 const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 /** A promote waits until these tasks succeed, except for configs that this cluster does not support. */
 const FINAL_SYNCS = new Set(['PartitionSync', 'TopicConfigsSync', 'ConsumerOffsetSync', 'ShareGroupOffsetSync'])
@@ -31,10 +38,12 @@ const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
 const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
 /** With these health reasons, a promote cannot complete. */
 const BLOCKS_PROMOTE = new Set(['LINK_STATE_BLOCKED', 'NOT_REPLICATED', 'NO_BROKER_IN_SYNC'])
+const UNVERIFIED_LIST =
+  "An offline group coordinator would go unnoticed. Grant the link's principal Describe on the topic __consumer_offsets."
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
   // A check sends several requests. A silent broker must not cost the timeout of each, but the first error names it.
-  const timeoutMs = link.configs.must('default.api.timeout.ms') + MARGIN_MS
+  const timeoutMs = Math.max(TIMEOUT_MS_MIN, link.configs.must('default.api.timeout.ms') + MARGIN_MS)
   const run = async (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) => {
     const findings = await withDeadline(link.clock, timeoutMs, check).catch(error => [
       finding(onError, link.view.name, `The check could not run: ${messageOf(error)}`),
@@ -45,12 +54,18 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   const preview = link.promote({ validateOnly: true })
   const acls = link.source.describeAcls(link.signal)
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
+  const autoCreates = link.configs.must('auto.create.mirror.topics.enable')
+  const limits = { timeoutMs: request.timeoutMs ?? TIMEOUT_MS, quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS }
   const checks = await Promise.all([
     run('mirrors', 'FAILED', async () => [...checkLink(link), ...(await checkMirrors(link, await preview))]),
+    run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored)),
     run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX)),
     run('producers', 'WARNING', async () => checkProducers(await preview)),
-    run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => checkGroups(link, await preview)),
-    run('transactions', 'WARNING', () => checkTransactions(link)),
+    run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
+      const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
+      return [...checkUnsyncable(link, rows), ...atSource]
+    }),
+    run('transactions', 'WARNING', () => checkTransactions(link, limits.timeoutMs)),
     run('configs', 'FAILED', async () => [
       ...(await checkConfigs(link)),
       ...checkRetention(await preview.catch(() => [])),
@@ -136,18 +151,42 @@ function checkProducers(preview: readonly AlterMirrorRow[]): Finding[] {
   })
 }
 
-async function checkGroups(link: CheckedLink, preview: readonly AlterMirrorRow[]): Promise<Finding[]> {
+const UNMIRRORED = { due: 'FAILED', blocked: 'WARNING', 'not-included': 'INFO' } as const
+
+const checkTopics = (unmirrored: readonly UnmirroredTopic[]): Finding[] =>
+  unmirrored.map(({ sourceTopic, kind, reason }) =>
+    finding(UNMIRRORED[kind], sourceTopic, `The source topic stays behind. ${reason}`),
+  )
+
+function checkUnsyncable(link: CheckedLink, preview: readonly AlterMirrorRow[]): Finding[] {
   const problems = new Map<string, string>()
-  for (const { group, topic, state, reason } of link.groupOffsets)
-    if (link.mirrorViews.has(topic) && UNSYNCABLE.has(state)) problems.set(group, reason ?? state)
+  // The dry run of the promote is newer than the last sync.
+  for (const { group, state, reason } of [
+    ...link.groupOffsets.filter(({ topic }) => link.mirrorViews.has(topic)),
+    ...preview.flatMap(row => row.groupOffsets ?? []),
+  ])
+    if (UNSYNCABLE.has(state)) problems.set(group, reason ?? state)
   for (const group of preview.flatMap(row => row.groupsInUse ?? []))
     problems.set(group, 'it has members at the destination')
-  const findings = [...problems].map(([group, reason]) =>
-    finding('FAILED', group, `The group cannot be synced: ${reason}`),
-  )
-  for (const { groupId, isActive, isSynced, otherTopics } of await readingGroups(link)) {
+  return [...problems].map(([group, reason]) => finding('FAILED', group, `The group cannot be synced: ${reason}`))
+}
+
+async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
+  const { groups, problem, isUnverified } = await readGroups(link)
+  const findings = await checkBacklogs(link, groups, limits)
+  const syncsGroups = link.configs.must('consumer.offset.sync.enable')
+  if (problem)
+    findings.push(
+      finding(syncsGroups ? 'FAILED' : 'WARNING', 'source', `Group offsets are unknown: ${problem.message}.`),
+    )
+  if (isUnverified && syncsGroups) findings.push(finding('WARNING', 'source', UNVERIFIED_LIST))
+  for (const { groupId, hasMembers, isSynced, otherTopics } of groups) {
+    // The check of backlogs may have watched the group since it was read.
+    const isActive = link.groupActivity.isCommitting(groupId) ?? hasMembers
     if (!isSynced) findings.push(finding('WARNING', groupId, "The link does not sync the group's offsets."))
     if (isActive) findings.push(finding('INFO', groupId, 'The group is active at the source.'))
+    else if (hasMembers)
+      findings.push(finding('INFO', groupId, 'The group has members at the source, but does not commit.'))
     if (otherTopics.length > 0)
       findings.push(
         finding(
@@ -158,27 +197,6 @@ async function checkGroups(link: CheckedLink, preview: readonly AlterMirrorRow[]
       )
   }
   return findings
-}
-
-/** Offsets reveal a transaction on every Kafka version. DescribeProducers, where available, names its producer. */
-async function checkTransactions({ mirrors, source, signal }: CheckedLink): Promise<Finding[]> {
-  const byTopic = mirrors.map(async ({ mirrorTopic, sourceTopic, startOffsets }) => {
-    const all = [...startOffsets.keys()]
-    const ends = await source.listOffsets(sourceTopic, all, { spec: 'latest', isolation: 'read_uncommitted', signal })
-    const stable = await source.listOffsets(sourceTopic, all, { spec: 'latest', isolation: 'read_committed', signal })
-    const open = all.filter(partition => (stable.get(partition) ?? 0) < (ends.get(partition) ?? 0))
-    const transactions = open.length > 0 ? await source.openTransactions(sourceTopic, open, signal) : []
-    return open.map(partition => {
-      const offset = stable.get(partition)
-      const id = transactions.find(each => each.partition === partition && each.startOffset === offset)?.transactionalId
-      return finding(
-        'INFO',
-        `${mirrorTopic}-${partition}`,
-        `A transaction${id ? ` of "${id}"` : ''} is open since offset ${offset}.`,
-      )
-    })
-  })
-  return (await Promise.all(byTopic)).flat()
 }
 
 function checkRetention(preview: readonly AlterMirrorRow[]): Finding[] {

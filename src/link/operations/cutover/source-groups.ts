@@ -1,41 +1,59 @@
 /** Finds the consumer and share groups of the source that have offsets in the topics of a cutover. */
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
-import type { GroupOffset } from '../../ports/index.ts'
+import type { GroupOffset, SourceGroupListing } from '../../ports/index.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
 
 export interface ReadingGroup {
   readonly groupId: string
-  /** Also true if the source does not report group states, as before Kafka 2.6. */
+  /** It committed a new offset in the last minute. Only for a group that is too new to say, this is `hasMembers`. */
   readonly isActive: boolean
+  /** Also true if the source does not report group states, as before Kafka 2.6. */
+  readonly hasMembers: boolean
   readonly isSynced: boolean
   readonly offsets: readonly GroupOffset[]
   /** The topics outside the cutover in which it has offsets. */
   readonly otherTopics: readonly string[]
 }
 
+export interface ReadingGroups extends Omit<SourceGroupListing, 'groups'> {
+  readonly groups: ReadingGroup[]
+}
+
+/** Rejects if a group that the link syncs may be missing from the result. */
 export async function readingGroups(link: CutoverLink): Promise<ReadingGroup[]> {
-  const { source, configs, signal } = link
+  const { groups, problem } = await readGroups(link)
+  if (problem && link.configs.must('consumer.offset.sync.enable')) throw problem
+  return groups
+}
+
+/** The groups that can be read, and why others may be missing. */
+export async function readGroups(link: CutoverLink): Promise<ReadingGroups> {
+  const { source, configs, signal, groupActivity } = link
   const topics = new Set(sourceTopicsOf(link))
   const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
-  const listed = await source.listGroups(signal)
+  const listing = await source.listGroups(signal)
+  let { problem } = listing
   const byKind = groupKinds.map(async kind => {
-    const groups = listed.filter(kind.keeps)
+    const groups = listing.groups.filter(kind.keeps)
     const found = await kind.atSource(
       source,
       groups.map(({ groupId }) => groupId),
       signal,
     )
+    if (found) groupActivity.observe(link.clock, found.offsets)
     return groups.flatMap(({ groupId, state }): ReadingGroup[] => {
       const isSynced = configs.must('consumer.offset.sync.enable') && isSelectedFor(filters, groupId, 'LOCAL_MIRROR')
-      const failure = found?.failures.get(groupId)
-      if (failure && isSynced) throw failure
+      if (isSynced) problem ??= found?.failures.get(groupId)
       const all = found?.offsets.get(groupId) ?? []
       const offsets = all.filter(({ topic }) => topics.has(topic))
       if (offsets.length === 0) return []
       const otherTopics = [...new Set(all.map(({ topic }) => topic))].filter(topic => !topics.has(topic)).sort()
-      return [{ groupId, isActive: state !== 'Empty' && state !== 'Dead', isSynced, offsets, otherTopics }]
+      const hasMembers = state !== 'Empty' && state !== 'Dead'
+      const isActive = groupActivity.isCommitting(groupId) ?? hasMembers
+      return [{ groupId, isActive, hasMembers, isSynced, offsets, otherTopics }]
     })
   })
-  return (await Promise.all(byKind)).flat()
+  const groups = (await Promise.all(byKind)).flat()
+  return { ...listing, groups, ...(problem && { problem }) }
 }

@@ -18,11 +18,13 @@ import type { VerbResult } from '../stop/mirror-positions.ts'
 import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
+import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
 import { pauseMirror, previewPause } from './pause-mirror.ts'
-import { assertAllPromotable, groupsOfMirrors, previewPromote, promoteMirror } from './promote-mirror.ts'
+import { assertAllPromotable, previewPromote, promoteMirror } from './promote-mirror.ts'
 import { previewResume, resumeMirror } from './resume-mirror.ts'
 import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
+import { leftBehindByFailover, leftBehindByPromote } from './topics-left-behind.ts'
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
 const COMPARED_TOPICS_MAX = 128
@@ -44,15 +46,21 @@ export async function alterMirrors(
 ): Promise<AlterMirrorRow[]> {
   const link = requireLink(context, request.link)
   const more = request.verb === 'truncate-and-restore' ? await formerSources(context, link) : []
-  const topics = selectedTopics(context, link, { selection: request.selection, more })
+  const { selection } = request
   const work = actions[request.verb]
+  const isByPattern = 'pattern' in selection
+  const polled = isByPattern && work.pollsTopics ? await leftBehindByPromote(context, link, request) : []
+  const topics = selectedTopics(context, link, { selection, more })
   const fits = request.together ? work.assertAll?.(context, link.linkId, topics) : undefined
   // It is told in each row.
   fits?.catch(() => {})
   const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
-  const plan = { ...request, phases: new Phases(context.clock), joinUnit, fits }
-  // Only the response waits for this check, never the failover.
+  const guardGroups = groupGuard(context, link.linkId, { topics, together: request.together === true })
+  const plan = { ...request, phases: new Phases(context.clock), joinUnit, guardGroups, fits }
+  // Only the response waits for these checks, never the failover.
   const omitted = request.verb === 'failover' ? findOmittedPartitions(context, link, topics) : undefined
+  const leftBehind =
+    isByPattern && request.verb === 'failover' ? leftBehindByFailover(context, link, selection) : polled
   const [report] = await Promise.all([
     work.prepare?.[request.validateOnly ? 'preview' : 'run'](context, link, topics),
     request.verb === 'failover' &&
@@ -66,17 +74,23 @@ export async function alterMirrors(
     const reported = report?.(row) ?? row
     return (await omitted)?.(reported) ?? reported
   })
-  const ofAll = work.ofAll
-  if (!ofAll) return rows
   const accepted = rows.filter(({ errorCode }) => errorCode === null).map(({ mirrorTopicName }) => mirrorTopicName)
-  const found = await ofAll(context, link.linkId, accepted)
-  return rows.map(row => ({ ...row, ...found.get(row.mirrorTopicName) }))
+  const reportOfAll = await work.ofAll?.(context, link.linkId, accepted)
+  const warnings = await leftBehind
+  return rows.map(row => {
+    if (row.errorCode !== null) return row
+    const reported = reportOfAll?.(row) ?? row
+    // A warning about the whole request is returned once.
+    if (warnings.length === 0 || row.mirrorTopicName !== accepted[0]) return reported
+    return { ...reported, warnings: [...(reported.warnings ?? []), ...warnings] }
+  })
 }
 
 /** A request, with the state that its topics share. */
 interface Plan extends AlterMirrorsRequest {
   readonly phases: Phases
   readonly joinUnit: JoinUnit
+  readonly guardGroups: GroupGuard
   /** Rejects if one of those that are to stop as one cannot. */
   readonly fits: Promise<void> | undefined
 }
@@ -87,10 +101,12 @@ interface VerbWork {
   readonly run: Work
   readonly preview: Work
   readonly topicsMax?: number
+  /** A pattern also selects the topics that are newer than the link's last poll. */
+  readonly pollsTopics?: boolean
   /** Runs once for the whole request, before any topic is changed. */
   readonly prepare?: Readonly<Record<'run' | 'preview', typeof syncOffsetsForFailover>>
   /** What is asked once about all topics that were accepted, for their rows. */
-  readonly ofAll?: typeof groupsOfMirrors
+  readonly ofAll?: typeof reportGroups
   /** Asked once about topics that are to stop as one, before any of them is accepted. */
   readonly assertAll?: (
     context: OperationContext,
@@ -112,20 +128,23 @@ const actions: Record<MirrorVerb, VerbWork> = {
     run: promoteMirror,
     preview: previewPromote,
     assertAll: assertAllPromotable,
-    ofAll: groupsOfMirrors,
+    ofAll: reportGroups,
+    pollsTopics: true,
   },
   pause: { run: pauseMirror, preview: previewPause },
   resume: { run: resumeMirror, preview: previewResume, topicsMax: COMPARED_TOPICS_MAX },
   'reverse-and-start-mirror': {
     run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: false }),
     preview: previewReverse,
-    ofAll: groupsOfMirrors,
+    ofAll: reportGroups,
+    pollsTopics: true,
     assertAll: assertAllReversible,
   },
   'reverse-and-pause-mirror': {
     run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: true }),
     preview: previewReverse,
-    ofAll: groupsOfMirrors,
+    ofAll: reportGroups,
+    pollsTopics: true,
     assertAll: assertAllReversible,
   },
   'truncate-and-restore': { run: restoreMirror, preview: previewRestore, topicsMax: COMPARED_TOPICS_MAX },

@@ -3,14 +3,11 @@
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
-import { groupsOf } from '../../runtime/group-rounds.ts'
 import { askSource, assertTransition, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { Phases } from '../../state/phases.ts'
 import { transition } from '../../state/transition.ts'
-import { consumerGroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
-import { groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { lookAtMirror, type MirrorLook } from '../../tasks/promotion/mirror-look.ts'
 import { hasStopped, isPromoted } from '../../tasks/promotion/promotion-units.ts'
 import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
@@ -93,36 +90,6 @@ export async function assertAllPromotable(context: Context, linkId: Uuid, topics
 export async function previewPromote(context: Context, id: MirrorId): Promise<VerbResult> {
   const check = await assertPromotable(context, id)
   return await withRetentionAtRisk(context, check.record, resultOf(check))
-}
-
-/**
- * By mirror topic, the groups that are not in step with the source; empty where the link does not sync them, or the source does not
- * tell. Groups in use here do not hold up a promote: whoever reads it decides.
- */
-export async function groupsOfMirrors(
-  context: Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'clock' | 'logger' | 'runtime'>,
-  linkId: Uuid,
-  mirrorTopics: readonly string[],
-): Promise<ReadonlyMap<string, Pick<VerbResult, 'groupsBehind' | 'groupsInUse'>>> {
-  const runtime = context.runtime(linkId)
-  if (!runtime?.source || !runtime.configs.must('consumer.offset.sync.enable')) return new Map()
-  const { source, configs, groupStates } = runtime
-  const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
-  const records = mirrorTopics.flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
-  try {
-    const kinds = [consumerGroupKind, shareGroupKind].map(kind =>
-      groupsBehind({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }, records),
-    )
-    const found = await Promise.all(kinds)
-    const of = (topic: string, which: 'behind' | 'inUse') =>
-      found.flatMap(kind => kind.get(topic)?.[which] ?? []).sort()
-    return new Map(
-      mirrorTopics.map(topic => [topic, { groupsBehind: of(topic, 'behind'), groupsInUse: of(topic, 'inUse') }]),
-    )
-  } catch (error) {
-    context.logger.warn('groups could not be compared', { topics: records.length, error: messageOf(error) })
-    return new Map()
-  }
 }
 
 interface PromoteCheck extends MirrorLook {

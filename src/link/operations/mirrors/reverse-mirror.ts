@@ -19,6 +19,7 @@ import { lookAtMirror } from '../../tasks/promotion/mirror-look.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
 import { type VerbResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
+import type { GroupGuard } from './group-report.ts'
 import { type JoinUnit, unitIdOf } from './join-unit.ts'
 
 type Context = Pick<
@@ -39,6 +40,7 @@ export interface ReverseOptions {
   readonly paused: boolean
   readonly phases: Phases
   readonly joinUnit: JoinUnit
+  readonly guardGroups: GroupGuard
 }
 
 interface Reversible {
@@ -50,9 +52,10 @@ interface Reversible {
 export async function reverseMirror(
   context: Context,
   id: MirrorId,
-  { paused, phases, joinUnit }: ReverseOptions,
+  { paused, phases, joinUnit, guardGroups }: ReverseOptions,
 ): Promise<VerbResult> {
   const { record, result } = await phases.run(phase => assertReversible(context, id).finally(phase.barrier))
+  await guardGroups(id.mirrorTopic)
   const togetherOf = await joinUnit()
   const { topicId } = record
   await context.operations.run(mirrorQueue(id), async () => {
@@ -69,8 +72,13 @@ export async function reverseMirror(
 }
 
 /** What would be waited for, and which transactions end or are aborted; changes nothing. */
-export async function previewReverse(context: Context, id: MirrorId): Promise<VerbResult> {
+export async function previewReverse(
+  context: Context,
+  id: MirrorId,
+  { guardGroups }: Pick<ReverseOptions, 'guardGroups'>,
+): Promise<VerbResult> {
   const { record, result } = await assertReversible(context, id)
+  await guardGroups(id.mirrorTopic)
   return await withRetentionAtRisk(context, record, result)
 }
 

@@ -11,8 +11,14 @@ import { withDeadline } from '../../state/deadline.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
-import { type GroupOffsetsParts, groupsBehind, syncGroupOffsets } from '../../tasks/groups/group-offsets-sync.ts'
+import {
+  type GroupComparison,
+  type GroupOffsetsParts,
+  groupsBehind,
+  syncGroupOffsets,
+} from '../../tasks/groups/group-offsets-sync.ts'
 import { keepGroupOffsets } from '../../tasks/groups/group-offsets-upkeep.ts'
+import { rewindReason } from '../../tasks/groups/plan-group.ts'
 import { holdsSourceLog, localMirrors } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
@@ -72,10 +78,12 @@ export async function previewOffsetsForFailover(
 ): Promise<RowReport> {
   const scope = scopeOf(context, link, topics)
   if (!scope) return row => row
-  const compared: Awaited<ReturnType<typeof groupsBehind>>[] = []
+  const compared: GroupComparison[] = []
   const [problem] = await Promise.all([
     whileSourceResponds(context, scope, async parts => {
-      compared.push(await groupsBehind(parts, scope.mirrors))
+      const comparison = await groupsBehind(parts, scope.mirrors)
+      compared.push(comparison)
+      if (comparison.problem !== undefined) throw new Error(comparison.problem)
     }),
     checkGroupOffsets(context, link.linkId),
   ])
@@ -90,8 +98,11 @@ export async function previewOffsetsForFailover(
         if (state === 'SYNCED') groups.set(group, { group, ageMs, ...change })
       }
     }
-    for (const { behind, inUse } of compared.flatMap(ofKind => ofKind.get(row.mirrorTopicName) ?? [])) {
+    for (const { behind, inUse, rewound } of compared.flatMap(
+      ofKind => ofKind.byTopic.get(row.mirrorTopicName) ?? [],
+    )) {
       downgrade(inUse, { state: 'IN_USE', reason: 'the group has active members on this cluster' })
+      for (const each of rewound) downgrade([each.group], { state: 'CONFLICT', reason: rewindReason(each.group, each) })
       downgrade(behind, { state: 'STALE', reason: 'the source has a newer commit; a failover syncs it first' })
     }
     if (problem === undefined) return withGroups(row, [...groups.values()], [])

@@ -98,7 +98,13 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
   const hint = grantHint('DESCRIBE on the groups or on the cluster')
   try {
     if (missing.length > 0) throw new SourceError('unsupported-version', `the source lacks ${missing.join(', ')}`)
-    const groups = await source.listGroups()
+    const { groups, problem } = await source.listGroups()
+    if (problem)
+      return checks.warn(
+        'GROUPS',
+        `The list of groups is incomplete: ${problem.message}.`,
+        'Start all brokers of the remote cluster.',
+      )
     if (groups.length > 0) checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
     else
       checks.warn(

@@ -10,9 +10,9 @@ import { kindOf } from './group-kinds.ts'
 import type { GroupOffsetStatus } from './group-sync-states.ts'
 import { inWaves } from './group-waves.ts'
 import { type GroupsToSyncParts, groupsToSync } from './groups-to-sync.ts'
-import { placeText, planGroup } from './plan-group.ts'
+import { placeText, planGroup, type Rewind, rewindOf } from './plan-group.ts'
 import { localMirrors, type SyncedTopics } from './synced-topics.ts'
-import { type WriteGroupParts, writeGroup } from './write-group.ts'
+import { type GroupToSync, type WriteGroupParts, writeGroup } from './write-group.ts'
 
 export interface GroupOffsetsParts extends WriteGroupParts, GroupsToSyncParts {}
 
@@ -78,31 +78,68 @@ function release(parts: GroupOffsetsParts, group: string, rows: readonly GroupOf
   })
 }
 
-/** Groups of one mirror whose offsets here are not those of the source, and those of them that have members here. */
+/** How the groups of one mirror compare with the source. */
 export interface GroupsBehind {
-  readonly behind: readonly string[]
-  readonly inUse: readonly string[]
+  /** Their offsets here are not those of the source. */
+  readonly behind: string[]
+  /** Those of them that have members here. */
+  readonly inUse: string[]
+  /** They committed at the source in the last minute. */
+  readonly committing: string[]
+  /** The first such partition of each group. */
+  readonly rewound: (Rewind & { readonly group: string })[]
+}
+
+export interface GroupComparison {
+  readonly byTopic: ReadonlyMap<string, GroupsBehind>
+  /** Why some groups could not be read at the source. They are in no list. */
+  readonly problem: string | undefined
 }
 
 /** Compares both clusters for a dry run, by mirror topic. It reads every group once and writes nothing. */
 export async function groupsBehind(
   parts: GroupOffsetsParts,
   mirrors: readonly MirrorRecord[],
-): Promise<ReadonlyMap<string, GroupsBehind>> {
-  const { groups } = await groupsToSync(parts, localMirrors(parts, mirrors), { sequence: 0, knownGroups: [] })
-  const found = new Map(
-    mirrors.map(({ mirrorTopic }) => [mirrorTopic, { behind: [] as string[], inUse: [] as string[] }]),
+): Promise<GroupComparison> {
+  const { states, kind, filters, destination } = parts
+  const byTopic = new Map<string, GroupsBehind>(
+    mirrors.map(({ mirrorTopic }) => [mirrorTopic, { behind: [], inUse: [], committing: [], rewound: [] }]),
   )
-  await inWaves(groups, async ({ group, wanted }) => {
-    const here = await parts.kind.here(parts.destination, group)
-    // A group that cannot be read is not known to be in sync.
-    const { offsets = [], hasMembers = false } = here.kind === 'offsets' ? here : {}
-    const written = parts.desired.groupOffsets(parts.linkId, group)
-    const plan = planGroup({ wanted, here: offsets, written, isCommitted: () => false })
-    for (const topic of new Set([...plan.writes, ...plan.conflicts].map(offset => offset.topic))) {
-      found.get(topic)?.behind.push(group)
-      if (hasMembers) found.get(topic)?.inUse.push(group)
-    }
-  })
-  return found
+  if (filters.length === 0) return { byTopic, problem: undefined }
+  const knownGroups = states
+    .all()
+    .filter(row => row.topicType === 'LOCAL_MIRROR' && kindOf(row.commit) === kind && byTopic.has(row.topic))
+    .map(({ sourceGroup }) => sourceGroup)
+    .filter(group => isSelectedFor(filters, group, 'LOCAL_MIRROR'))
+  const { groups, errors } = await groupsToSync(parts, localMirrors(parts, mirrors), { sequence: 0, knownGroups })
+  await inWaves(groups, group => compareGroup(parts, group, byTopic))
+  // No sync runs for a kind that this cluster lacks, so no sync waits for it.
+  return { byTopic, problem: kind.missingHere(destination) === undefined ? errors[0]?.message : undefined }
+}
+
+async function compareGroup(
+  { kind, destination, desired, linkId, states }: GroupOffsetsParts,
+  { group, sourceGroup, wanted }: GroupToSync,
+  byTopic: ReadonlyMap<string, GroupsBehind>,
+): Promise<void> {
+  // A sync may commit during the read. Only what was committed before it can have been replaced by a client.
+  const committed = new Set(
+    desired.groupOffsets(linkId, group).filter(own => states.of(group, placeText(own))?.syncedOffset === own.offset),
+  )
+  const here = await kind.here(destination, group)
+  // A group that cannot be read is not known to be in sync.
+  const { offsets = [], hasMembers = false } = here.kind === 'offsets' ? here : {}
+  const written = desired.groupOffsets(linkId, group)
+  const plan = planGroup({ wanted, here: offsets, written, isCommitted: own => committed.has(own) })
+  for (const topic of new Set([...plan.writes, ...plan.conflicts].map(offset => offset.topic))) {
+    byTopic.get(topic)?.behind.push(group)
+    if (hasMembers) byTopic.get(topic)?.inUse.push(group)
+  }
+  if (states.activity.isCommitting(sourceGroup))
+    for (const topic of new Set(wanted.map(offset => offset.topic))) byTopic.get(topic)?.committing.push(sourceGroup)
+  // A client's commit at the end of a lagging mirror becomes a conflict when the mirror catches up.
+  const foreign = [...plan.conflicts, ...plan.equal.map(offset => ({ ...offset, here: offset.offset }))]
+  const rewinds = foreign.flatMap(offset => rewindOf(offset, offset.here) ?? [])
+  for (const [topic, [first]] of Map.groupBy(rewinds, rewind => rewind.topic))
+    if (first) byTopic.get(topic)?.rewound.push({ ...first, group })
 }

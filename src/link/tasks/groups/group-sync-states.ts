@@ -3,8 +3,9 @@
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { KeyedQueues } from '../../state/keyed-queues.ts'
+import { GroupActivity } from './group-activity.ts'
 import type { GroupKind } from './group-kinds.ts'
-import { placeText, type SourceCommit } from './plan-group.ts'
+import { placeText, type Rewind, type SourceCommit } from './plan-group.ts'
 
 export interface GroupOffsetStatus {
   /** The group's id here. */
@@ -29,11 +30,14 @@ export interface GroupOffsetStatus {
   /** How this cluster compares with `commit`. The view also considers whether `commit` is current. */
   readonly state: GroupSyncState
   readonly reason: string | undefined
+  /** Set for a CONFLICT in which the group has no members here and would resume below the source's commit. */
+  readonly rewind?: Rewind | undefined
 }
 
 export class GroupSyncStates {
   /** Serializes the read, the state record and the commit of each group. */
   readonly turns = new KeyedQueues()
+  readonly activity = new GroupActivity()
   /** Kinds of groups that one of the two clusters does not have, and why. */
   readonly missing = new Map<GroupKind, string>()
   /** Offsets that were written, and offsets that were skipped, by state. Each counts once per round. */

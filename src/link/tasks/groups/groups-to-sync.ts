@@ -9,6 +9,7 @@ import { isSelectedFor, type NameFilter, type TopicType } from '../../config/nam
 import type { Destination, GroupOffset, MirrorLogState, SourceCluster } from '../../ports/index.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import { type GroupKind, shareGroupKind } from './group-kinds.ts'
+import type { GroupSyncStates } from './group-sync-states.ts'
 import { clampedOffset, type SourceCommit, type WantedOffset } from './plan-group.ts'
 import type { SyncedTopic, SyncedTopics } from './synced-topics.ts'
 import type { GroupToSync } from './write-group.ts'
@@ -17,6 +18,7 @@ export interface GroupsToSyncParts {
   readonly destination: Destination
   readonly source: SourceCluster
   readonly kind: GroupKind
+  readonly states: GroupSyncStates
   readonly filters: readonly NameFilter[]
   /** What the other half of the link takes for its own mirrors, which are topics of this cluster; undefined = it does not tell. */
   readonly peerFilters: readonly NameFilter[] | undefined
@@ -43,12 +45,13 @@ export async function groupsToSync(
 ): Promise<FoundGroups> {
   const { source, kind, filters, clock, signal } = parts
   const read = { sequence, timeMs: clock.nowMs(), isShare: kind === shareGroupKind }
-  const all = await source.listGroups(signal)
+  const { groups: all, problem } = await source.listGroups(signal)
   const chosen = all.filter(group => kind.keeps(group) && isSelectedFor(filters, group.groupId, of.topicType))
   const listed = new Set(chosen.map(({ groupId }) => groupId))
-  // ListGroups silently omits the groups of an offline coordinator. Only OffsetFetch proves that offsets are gone.
+  // A group can be missing from the list while its coordinator moves. Only OffsetFetch proves that offsets are gone.
   const found = await kind.atSource(source, [...new Set([...listed, ...(kind.expires ? knownGroups : [])])], signal)
   if (!found) return { groups: [], errors: [], isMissing: true, problemOf: () => undefined }
+  parts.states.activity.observe(clock, found.offsets)
 
   const used = Map.groupBy([...found.offsets.values()].flat(), ({ topic }) => topic)
   const confirmed = used.size + knownGroups.length > 0 ? await of.confirmed() : { names: new Set(), errors: [] }
@@ -61,14 +64,18 @@ export async function groupsToSync(
   return {
     groups: groups.filter(({ wanted, waiting }) => wanted.length + waiting.length > 0),
     errors: [
-      ...[...found.failures].filter(([group]) => listed.has(group)).map(([, failure]) => taskErrorOf(failure)),
+      ...[...(problem ? [problem] : []), ...found.failures.values()].map(failure => taskErrorOf(failure)),
       ...confirmed.errors,
       ...failed.values(),
     ],
     isMissing: false,
     problemOf: ({ sourceGroup, topic }) =>
       confirmed.names.has(topic)
-        ? (found.failures.get(sourceGroup) ?? failed.get(topic))?.message
+        ? (
+            found.failures.get(sourceGroup) ??
+            failed.get(topic) ??
+            (found.offsets.has(sourceGroup) ? undefined : problem)
+          )?.message
         : 'the source topic was deleted or recreated, or cannot be described',
   }
 }

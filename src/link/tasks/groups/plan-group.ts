@@ -62,6 +62,21 @@ export function planGroup({ wanted, here, written, isCommitted }: GroupKnowledge
   return plan
 }
 
+/** A commit here that the link does not overwrite, and that is below the source's. */
+export interface Rewind {
+  readonly topic: string
+  readonly partition: number
+  readonly here: number
+  readonly atSource: number
+}
+
+export const rewindOf = ({ topic, partition, commit }: WantedOffset, here: number): Rewind | undefined =>
+  here < commit.offset ? { topic, partition, here, atSource: commit.offset } : undefined
+
+export const rewindReason = (group: string, { topic, partition, here, atSource }: Rewind): string =>
+  `group "${group}" would be rewound from ${atSource} to ${here} in ${topic}-${partition}, which a client committed on this ` +
+  `cluster. To take the source's offsets, run lockstep group adopt ${group}. To keep these, exclude it from the sync`
+
 export const isClamped = ({ offset, commit }: WantedOffset): boolean => offset !== commit.offset
 
 /** Metadata describes the source's offset, so a clamped offset has none to compare. */

@@ -10,7 +10,7 @@ import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { GroupKind } from './group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from './group-sync-states.ts'
-import { isClamped, placeText, planGroup, recordOf, type WantedOffset } from './plan-group.ts'
+import { isClamped, placeText, planGroup, type Rewind, recordOf, rewindOf, type WantedOffset } from './plan-group.ts'
 import type { SyncedTopics } from './synced-topics.ts'
 
 /** A group of the source with what it should have here. */
@@ -34,6 +34,7 @@ export interface WriteGroupParts extends Pick<EngineParts, 'destination' | 'desi
 interface Outcome {
   readonly state: GroupSyncState
   readonly reason?: string
+  readonly rewind?: Rewind | undefined
   /** A renewal repeats an unchanged commit so that it does not expire. */
   readonly write?: 'change' | 'renewal'
 }
@@ -93,7 +94,11 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
   for (const offset of [...plan.owned, ...plan.equal]) report(offset, held(offset))
   for (const offset of plan.writes) report(offset, outcomeOf(offset, result))
   for (const offset of plan.peers) report(offset, syncedByPeer)
-  for (const offset of plan.conflicts) report(offset, conflict(offset, offset.here))
+  for (const offset of plan.conflicts)
+    report(offset, {
+      ...conflict(offset, offset.here),
+      rewind: found.hasMembers ? undefined : rewindOf(offset, offset.here),
+    })
   if (result.kind === 'committed') for (const offset of renewals) report(offset, { ...held(offset), write: 'renewal' })
   if (result.kind === 'failed') throw new Error(result.message)
 }
@@ -143,7 +148,7 @@ function reporter(
   { group, sourceGroup }: GroupToSync,
   { topicType }: SyncedTopics,
 ): Report {
-  return (wanted, { state, reason, write }) => {
+  return (wanted, { state, reason, rewind, write }) => {
     const { topic, partition, offset, commit } = wanted
     const before = states.of(group, placeText(wanted))
     const isNewRead = commit.sequence !== before?.commit.sequence
@@ -165,6 +170,7 @@ function reporter(
       clamped: isClamped(wanted),
       state,
       reason,
+      rewind,
     })
   }
 }

@@ -1,0 +1,125 @@
+/** Compares the synced groups with the source for a promote or reverse: what it waits for, and what it cannot move. */
+
+import { messageOf } from '../../../core/errors.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
+import { linkError, listed } from '../../api/errors.ts'
+import { groupsOf } from '../../runtime/group-rounds.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { patiently } from '../../state/deadline.ts'
+import { groupKinds } from '../../tasks/groups/group-kinds.ts'
+import { type GroupComparison, type GroupsBehind, groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
+import { rewindReason } from '../../tasks/groups/plan-group.ts'
+import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'clock' | 'runtime'>
+
+/** A reverse waits this long for a group coordinator of the source that is loading or being replaced. */
+const COORDINATOR_WAIT_MS = 5000
+
+/** Never rejects. The result is empty if the link syncs no groups. */
+async function compare(context: Context, linkId: Uuid, topics: readonly string[]): Promise<GroupComparison[]> {
+  const { source, configs, groupStates } = context.runtime(linkId) ?? {}
+  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+  if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return []
+  const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
+  const byKind = groupKinds.map(kind =>
+    groupsBehind({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }, mirrors).catch(
+      (error): GroupComparison => ({ byTopic: new Map(), problem: messageOf(error) }),
+    ),
+  )
+  return await Promise.all(byKind)
+}
+
+const problemOf = (compared: readonly GroupComparison[]): string | undefined =>
+  compared.find(({ problem }) => problem !== undefined)?.problem
+
+function groupsIn(compared: readonly GroupComparison[], topic: string): GroupsBehind {
+  const found = compared.flatMap(({ byTopic }) => byTopic.get(topic) ?? [])
+  return {
+    behind: found.flatMap(({ behind }) => behind).sort(),
+    inUse: found.flatMap(({ inUse }) => inUse).sort(),
+    committing: found.flatMap(({ committing }) => committing).sort(),
+    rewound: found.flatMap(({ rewound }) => rewound),
+  }
+}
+
+/** Resolves to a function that adds the report to the row of one of these topics. */
+export async function reportGroups(
+  context: Context,
+  linkId: Uuid,
+  topics: readonly string[],
+): Promise<(row: AlterMirrorRow) => AlterMirrorRow> {
+  const compared = await compare(context, linkId, topics)
+  const problem = problemOf(compared)
+  return row => {
+    if (compared.length === 0) return row
+    const { behind, inUse, committing, rewound } = groupsIn(compared, row.mirrorTopicName)
+    // A group with members here continues at its own position, so it does not hold up a promote.
+    const conflicts = rewound
+      .filter(({ group }) => !inUse.includes(group))
+      .map(
+        ({ group, ...rewind }): GroupOffsetAge => ({
+          group,
+          state: 'CONFLICT',
+          ageMs: null,
+          reason: rewindReason(group, rewind),
+        }),
+      )
+    const blocker = problem === undefined ? conflicts[0]?.reason : `the source's group offsets are unknown: ${problem}`
+    const warnings = [...(row.warnings ?? [])]
+    if (blocker) warnings.push(`The final offset sync waits, because ${blocker}.`)
+    if (committing.length > 0)
+      warnings.push(`These groups committed at the source in the last minute: ${listed(committing)}. ${LATE_COMMITS}`)
+    return {
+      ...row,
+      partitions: row.partitions.map(each => ({ ...each, waitingFor: each.waitingFor ?? blocker ?? null })),
+      groupsBehind: behind,
+      groupsInUse: inUse,
+      ...(conflicts.length > 0 && { groupOffsets: conflicts }),
+      warnings,
+    }
+  }
+}
+
+const LATE_COMMITS = 'Stop their consumers there: commits after the final sync are not copied.'
+
+/** Rejects with MIRROR_CANNOT_REVERSE if the groups of this topic would block or be harmed by its reverse. */
+export type GroupGuard = (topic: string) => Promise<void>
+
+/**
+ * A reverse makes the source read-only before the final sync, so it must not begin if that sync would wait. Afterwards
+ * the other side copies this cluster's offsets, so an older one would rewind the group on both clusters. The groups are
+ * read once for the request, on first use.
+ */
+export function groupGuard(
+  context: Context,
+  linkId: Uuid,
+  { topics, together }: { readonly topics: readonly string[]; readonly together: boolean },
+): GroupGuard {
+  const { desired, clock } = context
+  const read = async (): Promise<(topic: string) => string | undefined> => {
+    const unbegun = topics.filter(topic => {
+      const record = desired.mirror(linkId, topic)
+      return holdsSourceLog(record) && record?.state !== 'PENDING_SYNCHRONIZE'
+    })
+    const compared = await patiently({ clock, untilMs: clock.monotonicMs() + COORDINATOR_WAIT_MS }, async () => {
+      const found = await compare(context, linkId, unbegun)
+      const problem = problemOf(found)
+      if (problem !== undefined) throw new Error(`the source's group offsets are unknown: ${problem}`)
+      return found
+    })
+    const reasonOf = (topic: string): string | undefined => {
+      const [first] = groupsIn(compared, topic).rewound
+      return first && rewindReason(first.group, first)
+    }
+    const ofUnit = together ? unbegun.map(reasonOf).find(Boolean) : undefined
+    return topic => ofUnit ?? reasonOf(topic)
+  }
+  let reasons: ReturnType<typeof read> | undefined
+  return async topic => {
+    reasons ??= read().catch(error => () => messageOf(error))
+    const reason = (await reasons)(topic)
+    if (reason !== undefined) throw linkError('MIRROR_CANNOT_REVERSE', { topic, reason })
+  }
+}

@@ -1,0 +1,308 @@
+/** Situations in which the readiness report said "Ready", or an action succeeded, although clients were harmed. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { CutoverRequest } from '../api/cutover-api.ts'
+import type { MirrorVerb } from '../api/engine-api.ts'
+import { batchAt, type EngineWorld, mirrorRequest } from '../fakes/engine-world.ts'
+import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-world.ts'
+import { type PeerCluster, PeerWorld } from '../fakes/peer-clusters.ts'
+import { answered, ask, states, writable } from '../fakes/reversed-peers.ts'
+import { allowEveryone } from '../tasks/acls/write-block-acls.ts'
+
+const selection = { pattern: '.*' }
+const autoCreating = {
+  ...syncing,
+  'auto.create.mirror.topics.enable': 'true',
+  'auto.create.mirror.topics.filters': JSON.stringify({
+    topicFilters: [{ name: 'app-', patternType: 'PREFIXED', filterType: 'INCLUDE' }],
+  }),
+}
+
+const status = (world: EngineWorld, topic = 'orders') => world.engine.describeMirror('west', topic).status
+
+async function run(world: EngineWorld, seconds: number, each: (tick: number) => unknown = () => {}): Promise<void> {
+  for (let tick = 0; tick < seconds * 4; tick++) {
+    each(tick)
+    await world.mirrorAll(1)
+    await world.clock.advance(250)
+  }
+}
+
+/** Lets time pass until `work` has ended. */
+async function during<T>(world: EngineWorld, work: Promise<T>, each?: (tick: number) => unknown): Promise<T> {
+  let isDone = false
+  const done = () => {
+    isDone = true
+  }
+  work.then(done, done)
+  await world.settle()
+  for (let tick = 0; !isDone; tick++) await run(world, 0.25, () => each?.(tick))
+  return await work
+}
+
+async function report(world: EngineWorld, request: Partial<CutoverRequest> = {}, each?: (tick: number) => unknown) {
+  const { ready, checks, topics } = await during(
+    world,
+    world.engine.cutovers.check('west', { selection, ...request }),
+    each,
+  )
+  const of = (...names: string[]) =>
+    checks
+      .filter(({ name }) => names.includes(name))
+      .flatMap(({ findings }) => findings.map(each => `${each.status} ${each.subject}: ${each.message}`))
+      .join('\n')
+  return { ready, topics, of }
+}
+
+const act = (world: EngineWorld, verb: MirrorVerb, validateOnly = false) =>
+  during(world, world.engine.alterMirrors('west', verb, { selection, validateOnly }))
+
+/** Three groups are at offset 9. The link has synced an older offset of `known`, and has never seen `unseen`. */
+async function withOfflineCoordinator(): Promise<EngineWorld> {
+  const world = await mirroring()
+  commitAtSource(world, 'known', { 'orders/0': 1 })
+  await round(world)
+  for (const group of ['known', 'unseen', 'online']) commitAtSource(world, group, { 'orders/0': 9 })
+  for (const group of ['known', 'unseen']) world.source.offlineGroups.add(group)
+  return world
+}
+
+const offsets = (world: EngineWorld) => ['known', 'unseen', 'online'].map(group => here(world, group)['orders/0'])
+
+test('an offline group coordinator fails the check and the sync task, and a promote waits for it', async () => {
+  const world = await withOfflineCoordinator()
+  const { ready, of } = await report(world)
+  equal(ready, false)
+  match(of('groups'), /^FAILED source: .*a group coordinator is offline/)
+  await round(world)
+  deepEqual(offsets(world), [1, undefined, 9])
+  ok(world.engine.describeLink('west').tasks.find(({ name }) => name === 'ConsumerOffsetSync')?.errors.length)
+  const [row] = await act(world, 'promote')
+  match(row?.partitions[0]?.waitingFor ?? '', /group offsets are unknown/)
+  await run(world, 5)
+  equal(status(world), 'PENDING_STOPPED')
+  world.source.offlineGroups.clear()
+  await run(world, 2)
+  deepEqual([status(world), offsets(world)], ['STOPPED', [9, 9, 9]])
+})
+
+test('a failover syncs the groups that it can read, and warns of the others without waiting', async () => {
+  const world = await withOfflineCoordinator()
+  match((await act(world, 'failover', true))[0]?.warnings?.join() ?? '', /not possible now .*coordinator is offline/)
+  const startMs = world.clock.nowMs()
+  const [row] = await act(world, 'failover')
+  match(row?.warnings?.join() ?? '', /final offset sync failed .*coordinator is offline/)
+  deepEqual([status(world), offsets(world), world.clock.nowMs() - startMs], ['STOPPED', [1, undefined, 9], 0])
+})
+
+test('a cutover rolls back if a group coordinator goes offline while it drains', async () => {
+  const world = await mirroring()
+  await world.engine.cutovers.begin('west', { selection, quietPeriodMs: 2000, timeoutMs: 5000 })
+  await run(world, 1)
+  world.source.offlineGroups.add('unseen')
+  await run(world, 6)
+  const { state, rollbackReason } = world.engine.cutovers.describe('west')
+  deepEqual([state, status(world)], ['ROLLED_BACK', 'ACTIVE'])
+  match(rollbackReason ?? '', /coordinator is offline/)
+})
+
+test('a share group whose coordinator is offline is not taken for deleted', async () => {
+  const world = await mirroring()
+  world.source.shareGroups?.set('workers', new Map([['orders/0', 3]]))
+  await round(world)
+  world.source.offlineGroups.add('workers')
+  await round(world)
+  deepEqual(
+    world.engine.listGroupOffsets('west').map(({ group, state }) => [group, state]),
+    [['workers', 'STALE']],
+  )
+})
+
+test('a cutover polls for new topics, and names those that stay behind', async () => {
+  const world = await mirroring(autoCreating)
+  world.cluster.addTopic('app-taken', 1)
+  for (const topic of ['app-new', 'app-taken', 'audit', '__consumer_offsets']) world.source.addTopic(topic, 1)
+  const { ready, topics, of } = await report(world)
+  deepEqual([ready, topics], [true, ['app-new', 'orders']])
+  match(
+    of('topics'),
+    /^WARNING app-taken: The source topic stays behind\. .*exists.*\nINFO audit: .*No INCLUDE filter[^\n]*$/,
+  )
+  await during(world, world.engine.cutovers.begin('west', { selection, quietPeriodMs: 1000 }))
+  world.source.addTopic('app-late', 1)
+  await run(world, 4)
+  const { state, warnings } = world.engine.cutovers.describe('west')
+  deepEqual([state, status(world, 'app-new')], ['COMPLETED', 'STOPPED'])
+  match(warnings.join(), /stay behind: app-late, app-taken, audit\./)
+})
+
+test('a promote by pattern polls for new topics, and a dry run and a failover only name them', async () => {
+  for (const [verb, validateOnly, topics, warning] of [
+    ['promote', false, ['app-new', 'orders'], /stay behind: audit\./],
+    ['promote', true, ['orders'], /will be mirrored first: app-new\..*stay behind: audit\./],
+    ['failover', false, ['orders'], /stay behind: app-new, audit\./],
+  ] as const) {
+    const world = await mirroring(autoCreating)
+    for (const topic of ['app-new', 'audit']) world.source.addTopic(topic, 1)
+    const rows = await act(world, verb, validateOnly)
+    deepEqual(
+      rows.map(row => [row.mirrorTopicName, row.errorCode]),
+      topics.map(topic => [topic, null]),
+    )
+    match(rows.flatMap(row => row.warnings ?? []).join(), warning)
+  }
+})
+
+/** The group `slow` is Empty, as with assign(), and is 4,000 records behind. */
+async function withBacklog(): Promise<EngineWorld> {
+  const world = await mirroring()
+  world.source.topics.get('orders')?.partitions[0]?.append(batchAt(10, 3990))
+  await world.mirrorAll()
+  commitAtSource(world, 'slow', { 'orders/0': 0 })
+  world.source.groupStates.set('slow', 'Empty')
+  return world
+}
+
+const consuming =
+  (world: EngineWorld, perTick: number, ticksPerCommit = 1) =>
+  (tick: number) =>
+    tick % ticksPerCommit === ticksPerCommit - 1 && commitAtSource(world, 'slow', { 'orders/0': (tick + 1) * perTick })
+
+test('a backlog that outlasts the timeout stops a cutover before it blocks writes', async () => {
+  const world = await withBacklog()
+  const request = { selection, blockWrites: true, sourceAllowsEveryone: true }
+  const begun = during(world, world.engine.cutovers.begin('west', request), consuming(world, 1))
+  await rejects(begun, /slow: The group needs about 99\d s for its backlog of 3976 records.* timeout of 120 s/)
+  deepEqual(world.source.admin.acls, [])
+  equal((await report(world)).ready, true, 'the consumer has stopped')
+})
+
+test('a backlog is no failure if it ends in time, or if the group commits too rarely to delay the drain', async () => {
+  const fast = await withBacklog()
+  equal((await report(fast, {}, consuming(fast, 50))).of('groups'), 'INFO slow: The group is active at the source.')
+  const rare = await withBacklog()
+  const { of } = await report(rare, { quietPeriodMs: 1000 }, consuming(rare, 1, 20))
+  match(of('groups'), /^WARNING slow: .* would still consume there after the cutover/)
+})
+
+test('a Stable group that does not commit is not active, and its backlog costs no time', async () => {
+  const world = await withBacklog()
+  world.source.groupStates.set('slow', 'Stable')
+  await round(world)
+  await round(world)
+  const startMs = world.clock.nowMs()
+  match((await report(world)).of('groups'), /^INFO slow: The group has members at the source, but does not commit\.$/)
+  equal(world.clock.nowMs(), startMs)
+  commitAtSource(world, 'slow', { 'orders/0': 1 })
+  match(
+    (await act(world, 'promote', true))[0]?.warnings?.join() ?? '',
+    /committed at the source in the last minute: slow/,
+  )
+})
+
+test('a transaction that does not end is a warning, and a failure once it hangs', async () => {
+  for (const [idleMs, state, endsAtTick, expected] of [
+    [0, 'Ongoing', -1, /^INFO orders-0/],
+    [3_600_000, 'Ongoing', 2, /^INFO orders-0/],
+    [5000, 'Ongoing', -1, /^WARNING orders-0: .*did not end within 6 s/],
+    [undefined, undefined, -1, /^WARNING orders-0/],
+    [5000, 'CompleteCommit', -1, /^FAILED orders-0: .*hangs/],
+    [200_000, undefined, -1, /^FAILED orders-0: .*idle for 206 s/],
+  ] as const) {
+    const world = await mirroring()
+    const partition = world.source.topics.get('orders')?.partitions[0]
+    ok(partition)
+    partition.openSince = 3
+    partition.transaction = { state, lastWriteMs: idleMs === undefined ? undefined : world.clock.nowMs() - idleMs }
+    const { of } = await report(
+      world,
+      {},
+      tick => tick === endsAtTick && Object.assign(partition, { openSince: undefined }),
+    )
+    match(of('transactions'), expected)
+  }
+})
+
+test("the link's own user passes a strict check, unless applications share it", async () => {
+  const world = await mirroring()
+  const read = { ...allowEveryone('orders'), principal: 'User:link', operation: 3 }
+  const alter = { ...read, resourceType: 4, resourceName: 'kafka-cluster', operation: 7 }
+  world.source.acls = {
+    kind: 'acls',
+    acls: [read, alter, { ...read, resourceType: 3, resourceName: '*', operation: 8 }],
+  }
+  Object.assign(world.source.admin, { users: ['link'], ownUsers: ['link'] })
+  const own = await report(world, { strict: true })
+  deepEqual([own.ready, own.of('acls')], [true, ''])
+  match(own.of('users'), /^INFO User:link: The link authenticates as this user/)
+  world.source.acls = { kind: 'acls', acls: [read, { ...read, operation: 4 }] }
+  match((await report(world)).of('acls', 'users'), /lacks ALLOW READ.*lacks ALLOW WRITE.*WARNING User:link: .*SCRAM/s)
+})
+
+test('a promote waits for a conflict that would rewind a group, but not for a group that has moved here', async () => {
+  const world = await mirroring()
+  commitAtSource(world, 'late', { 'orders/0': 1 })
+  commitAtSource(world, 'moved', { 'orders/0': 1 })
+  await round(world)
+  commitAtSource(world, 'late', { 'orders/0': 5 })
+  await round(world)
+  // The late commit repeats the offset that the link replaced.
+  world.cluster.commit('late', [{ topic: 'orders', partition: 0, offset: 1, metadata: '' }])
+  world.cluster.commit('moved', [{ topic: 'orders', partition: 0, offset: 8, metadata: '' }])
+  match((await report(world)).of('groups'), /^FAILED late: .*rewound from 5 to 1 in orders-0/)
+  match((await act(world, 'promote'))[0]?.partitions[0]?.waitingFor ?? '', /"late" would be rewound/)
+  await run(world, 3)
+  equal(status(world), 'PENDING_STOPPED')
+  await world.engine.adoptGroup('west', 'late')
+  await run(world, 2)
+  deepEqual(
+    [status(world), here(world, 'late'), here(world, 'moved')],
+    ['STOPPED', { 'orders/0': 5 }, { 'orders/0': 8 }],
+  )
+})
+
+const commit = ({ cluster }: PeerCluster, offset: number) =>
+  cluster.commit('billing', [{ topic: 'orders', partition: 0, offset, metadata: '', leaderEpoch: 1 }])
+
+async function reversedPeers(): Promise<PeerWorld> {
+  const world = new PeerWorld()
+  await world.start(syncing)
+  world.east.cluster.addTopic('orders', 1)
+  world.east.write('orders', batchAt(0, 1000))
+  commit(world.east, 90)
+  await world.west.engine.createMirror('twin', mirrorRequest('orders'))
+  await world.pass(1000)
+  await answered(world, ask(world.west, 'reverse-and-start-mirror'))
+  await world.pass(6000)
+  deepEqual(states(world), ['STOPPED', 'ACTIVE'])
+  return world
+}
+
+// The reverse back once succeeded with offset 100, which the other side then copied over its 500.
+test('a reverse is refused while a late commit at the old source would rewind a group', async () => {
+  const world = await reversedPeers()
+  const { east, west } = world
+  commit(east, 100)
+  commit(west, 500)
+  for (const validateOnly of [true, false]) {
+    const row = await answered(world, ask(east, 'reverse-and-start-mirror', { validateOnly }))
+    match(row?.errorMessage ?? '', /"billing" would be rewound from 500 to 100.*lockstep group adopt billing/)
+  }
+  await east.engine.adoptGroup('twin', 'billing')
+  await answered(world, ask(east, 'reverse-and-start-mirror'))
+  await world.pass(40_000)
+  deepEqual(states(world), ['ACTIVE', 'STOPPED'])
+  deepEqual(
+    [east, west].map(({ cluster }) => cluster.groups.get('billing')?.offsets.get('orders/0')?.offset),
+    [500, 500],
+  )
+})
+
+test('a reverse leaves the source writable while one of its group coordinators is offline', async () => {
+  const world = await reversedPeers()
+  world.west.asSource.offlineGroups.add('unseen')
+  const row = await answered(world, ask(world.east, 'reverse-and-start-mirror'))
+  match(row?.errorMessage ?? '', /cannot be reversed: .*coordinator is offline/)
+  await world.pass(3000)
+  deepEqual(writable(world), [true, false])
+})
