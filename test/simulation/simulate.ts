@@ -1,7 +1,7 @@
 /** One run of the simulation, from its seed alone: random steps with checks after each, then healing and the final checks. */
 import { actAtRandom } from './actions.ts'
 import { Checks } from './checks.ts'
-import { sourceTopicNames } from './link-names.ts'
+import { linkOf, sourceTopicNames } from './link-names.ts'
 import { createLinks, createMirrors } from './operator-actions.ts'
 import { Promises } from './promises.ts'
 import { soundDisk } from './simulated-process.ts'
@@ -121,6 +121,27 @@ async function heal(world: World, promises: Promises, checks: Checks): Promise<v
     for (const { mirrorTopicName, errorMessage } of (await resumed).flat())
       if (errorMessage?.includes('cannot be resumed')) promises.cannotResume.set(mirrorTopicName, errorMessage)
     checks.afterStep()
+  }
+  await adoptRewoundGroups(world)
+}
+
+/** Follows the remedy that a waiting promote reports. It names only its first errors, so this can take several rounds. */
+async function adoptRewoundGroups(world: World): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    const adoptions = world.engine.listLinks().flatMap(({ name: link }) => {
+      const errors = world.engine.listMirrors({ link, status: undefined }).flatMap(each => each.stateTransitionErrors)
+      const groups = new Set(errors.flatMap(({ message }) => /lockstep group adopt ([\w-]+)/.exec(message)?.[1] ?? []))
+      return [...groups].map(group => ({ link, group }))
+    })
+    if (adoptions.length === 0) return
+    for (const { link, group } of adoptions) {
+      world.note(`${group} is adopted for a promote`)
+      const done = world.cluster.adopt(group, topic => linkOf(topic) === link)
+      const adopted = world.engine.adoptGroup(link, group).then(() => done(true))
+      await world.clock.advance(1000)
+      await adopted
+    }
+    await world.clock.advance(30_000)
   }
 }
 
