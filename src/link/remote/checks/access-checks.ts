@@ -12,14 +12,11 @@ import {
   type SourceSurvey,
   type SurveyedTopics,
 } from '../../ports/index.ts'
+import { grantHint } from '../topics/grant-hint.ts'
 import { hintOf, sentence, validationFailed } from './reach-checks.ts'
 
 /** What another Lockstep cluster publishes. */
 const STATUS_TOPIC = '__lockstep_status'
-
-/** At an open source, the first ACL on a resource denies it to every other principal. */
-const grantHint = (permission: string): string =>
-  `Grant the link's principal ${permission}. If the source has allow.everyone.if.no.acl.found=true, add ACLs only to resource patterns that already have one: a first ACL, also on '*', locks out other clients.`
 
 export interface AccessSubject {
   readonly link: string
