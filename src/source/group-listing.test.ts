@@ -61,6 +61,14 @@ test('a broker that does not respond hides only its own groups', async () => {
   await rejects(lister.list(), /broker 1 refused/)
 })
 
+test('a broker that leads no partition of the offsets topic hides no group', async () => {
+  const { lister, state } = sourceWith('present')
+  state.down = new Set([2])
+  equal((await lister.list()).problem, undefined)
+  state.down = new Set([1])
+  match((await lister.list()).problem?.message ?? '', /broker 1 refused/)
+})
+
 test('a refused probe is reported and not repeated, and a readable group gives it a permitted prefix', async () => {
   const { lister, state } = sourceWith('unauthorized')
   Object.assign(state, { describable: 'app-', offline: new Set([7]) })

@@ -47,7 +47,8 @@ export class GroupLister {
     const failures = lists.flatMap(list => (list.status === 'rejected' ? sourceErrorOf(list.reason) : []))
     if (failures[0] && failures.length === lists.length) throw failures[0]
     const groups = lists.flatMap(list => (list.status === 'fulfilled' ? list.value : []))
-    return { groups, ...coverage, ...(failures[0] && { problem: failures[0] }) }
+    const missed = lists.find((list, index) => list.status === 'rejected' && mayCoordinate(metadata, index))
+    return { groups, ...coverage, ...(missed?.status === 'rejected' && { problem: sourceErrorOf(missed.reason) }) }
   }
 
   async #coverage({ topics, brokers }: MetadataResult, signal?: AbortSignal): Promise<Coverage> {
@@ -75,6 +76,12 @@ export class GroupLister {
     }
     return { isUnverified: true }
   }
+}
+
+/** Whether the broker at this index leads a partition of the offsets topic, as far as the link can see. */
+function mayCoordinate({ topics, brokers }: MetadataResult, index: number): boolean {
+  const found = topics.get(OFFSETS_TOPIC)
+  return found?.kind !== 'present' || found.topic.partitions.some(({ leader }) => leader === brokers[index]?.id)
 }
 
 const unavailable = (partitions: string): Coverage => ({
