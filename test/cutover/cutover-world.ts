@@ -5,7 +5,7 @@ import type { ReadinessData } from '../../src/rest/schemas/cutover.ts'
 import { patientKafkaJs } from '../clients/kafkajs.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-port.ts'
-import { startSlowLine } from '../hostile/slow-line.ts'
+import { type Line, startSlowLine } from '../hostile/slow-line.ts'
 import { KafkaCluster, shortSession } from '../kafka/cluster.ts'
 import { startJoinedNode } from '../kafka/joined-node.ts'
 import { LockstepNode } from '../lockstep-process.ts'
@@ -18,6 +18,8 @@ export type Mode = (typeof MODES)[number]
 export interface CutoverSource {
   readonly bootstrap: string
   readonly distantBootstrap: string
+  /** The line to `distantBootstrap`. */
+  readonly line: Line
   /** A SASL listener for the super user `root`, whose password is `secret`. */
   readonly rootBootstrap: string
   readonly admin: Admin
@@ -39,7 +41,8 @@ export async function startSource(
 ): Promise<CutoverSource> {
   const [near = 0, far = 0, root = 0] = await freePorts(3)
   const distantBootstrap = `127.0.0.1:${near}`
-  await opened.add(startSlowLine(near, far, { roundTripMs, bytesPerSecond: 125_000_000 }))
+  const line = { roundTripMs, bytesPerSecond: 125_000_000 }
+  await opened.add(startSlowLine(near, far, line))
   const { bootstrap } = await opened.add(
     KafkaCluster.start({
       version: '4.3.1',
@@ -61,7 +64,7 @@ export async function startSource(
   await opened.add(admin.connect().then(() => ({ close: () => admin.disconnect() })))
   await admin.createTopics({ topics: topics.map(topic => ({ topic })), waitForLeaders: false, timeout: 60_000 })
   await eventually(async () => equal((await admin.listTopics()).length, topics.length))
-  return { bootstrap, distantBootstrap, rootBootstrap: `127.0.0.1:${root}`, admin }
+  return { bootstrap, distantBootstrap, line, rootBootstrap: `127.0.0.1:${root}`, admin }
 }
 
 export async function startDestination(opened: Opened, mode: Mode, root: string): Promise<CutoverDestination> {

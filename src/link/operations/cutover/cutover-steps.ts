@@ -43,7 +43,7 @@ export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Ob
       return waitingFor ?? { state: 'PROMOTING', writesEndedMs }
     }
     case 'PROMOTING':
-      return (await promote(link)) ?? (await complete(link, cutover))
+      return (await promote(link, cutover, seen.drain)) ?? (await complete(link, cutover))
     case 'ROLLING_BACK':
       return await rollBack(link, cutover)
     default:
@@ -84,16 +84,14 @@ function assertMirroring(link: CutoverLink, cutover: CutoverRecord): void {
   const changed = link.mirrors.find(mirror => mirror.state !== 'ACTIVE' && !isPromoted(mirror))
   if (changed) throw new CutoverFailure(`Mirror topic "${changed.mirrorTopic}" is now ${changed.state}.`)
   if (link.configs.must('cluster.link.paused')) throw new CutoverFailure('The link was paused.')
-  const unblocked = cutover.state === 'PROMOTING' && ownBlocksOf(cutover).find(({ isMissing }) => isMissing)
-  if (unblocked) throw new CutoverFailure(`The write block was removed from "${unblocked.sourceTopic}".`)
 }
 
 /** The promote runs the final offset and config syncs. */
-async function promote(link: CutoverLink): Promise<string | undefined> {
-  if (!link.mirrors.every(hasBegunToStop)) {
-    const refusal = (await link.promote({ validateOnly: false })).find(row => row.errorMessage)?.errorMessage
-    if (refusal) throw new Error(refusal)
-  }
+async function promote(link: CutoverLink, cutover: CutoverRecord, drain: Drain): Promise<string | undefined> {
+  const rows = link.mirrors.every(hasBegunToStop) ? [] : await link.promote({ validateOnly: false })
+  if (mayRollBack(link, cutover)) await drain.recheck(link, cutover)
+  const refusal = rows.find(row => row.errorMessage)?.errorMessage
+  if (refusal) throw new Error(refusal)
   const pending = link.mirrors.filter(({ state }) => state !== 'STOPPED').length
   return pending > 0 ? `${pending} of ${link.mirrors.length} topics are not writable yet` : undefined
 }

@@ -78,7 +78,7 @@ interface Run extends Observations {
 
 /** A check waits this long for a mirror that it has just created to catch up. */
 const NEW_MIRROR_MS = 10_000
-/** A step that is abandoned after this long was waiting for the source. */
+/** A step that is abandoned after this long reports its unanswered request, not what it last waited for. */
 const SILENCE_MS = 2000
 const POLL_MS = 100
 const RETRY_MS = 500
@@ -330,8 +330,9 @@ export class Cutovers implements CutoversApi {
       return await abortable(step(interrupt.signal), interrupt.signal)
     } catch (error) {
       if (!interrupt.signal.aborted) throw error
-      const before = clock.nowMs() - startMs < SILENCE_MS ? this.#waitingFor.get(linkId) : undefined
-      return before ?? 'the source has not responded'
+      const waitedMs = clock.nowMs() - startMs
+      const before = waitedMs < SILENCE_MS ? this.#waitingFor.get(linkId) : undefined
+      return before ?? `a request has had no response for ${waitedMs} ms`
     } finally {
       timer.cancel()
       forget()

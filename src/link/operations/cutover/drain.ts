@@ -8,6 +8,8 @@ import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
 import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
+import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
+import { withDeadline } from '../../state/deadline.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, sourceTopicsOf } from './cutover-link.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkBlock } from './write-block.ts'
@@ -16,6 +18,7 @@ type EndOffsets = ReadonlyMap<string, readonly number[]>
 
 /** A Produce request that was authorized just before the block may be appended this much later. */
 const IN_FLIGHT_MS = 2000
+const RECHECK_MS = 2000
 const PARTITIONS_AT_ONCE = 256
 const READ_BYTES = 64 * 1024
 
@@ -29,17 +32,18 @@ export class Drain {
   /** Only transaction markers may follow these offsets. */
   #blockedEnds: EndOffsets | undefined
   #isVerified = false
+  #recheckedMs: number | undefined
 
   /** Returns what the promote still waits for. */
   async poll(link: DrivenLink, cutover: CutoverRecord): Promise<string | undefined> {
     const nowMs = link.clock.monotonicMs()
     this.#firstPollMs ??= nowMs
-    const [ends, unblocked] = await Promise.all([
+    const [ends] = await Promise.all([
       this.#observeLogs(link),
-      cutover.blocksWrites ? checkBlock(link, cutover.topics) : undefined,
+      assertBlocked(link, cutover),
       this.#observeCommits(link),
+      this.#isRecheckDue(link) && assertSameTopics(link),
     ])
-    if (unblocked) throw new CutoverFailure(`The write block was removed: ${unblocked}.`)
     if (link.mirrors.some(mirror => (ends.get(mirror.sourceTopic)?.length ?? 0) > mirror.startOffsets.length))
       link.syncPartitions()
     if (cutover.blocksWrites && nowMs - this.#firstPollMs >= IN_FLIGHT_MS) {
@@ -55,6 +59,21 @@ export class Drain {
       return this.#change.reason
     }
     return nowMs - this.#change.atMs < cutover.quietPeriodMs ? this.#change.reason : undefined
+  }
+
+  /** Rejects if the source has changed so that a waiting promote cannot complete safely. */
+  async recheck(link: CutoverLink, cutover: CutoverRecord): Promise<void> {
+    if (!this.#isRecheckDue(link)) return
+    await withDeadline(link.clock, RECHECK_MS, signal =>
+      Promise.all([assertSameTopics({ ...link, signal }), assertBlocked({ ...link, signal }, cutover)]),
+    )
+  }
+
+  #isRecheckDue({ clock }: CutoverLink): boolean {
+    this.#recheckedMs ??= clock.monotonicMs()
+    if (clock.monotonicMs() - this.#recheckedMs < RECHECK_MS) return false
+    this.#recheckedMs = clock.monotonicMs()
+    return true
   }
 
   async #observeLogs(link: CutoverLink): Promise<EndOffsets> {
@@ -83,6 +102,26 @@ export class Drain {
       this.#commits.set(groupId, commits)
     }
   }
+}
+
+/** A mirror retries these faults for cluster.link.retry.timeout.ms, which would keep producers blocked. */
+async function assertSameTopics(link: CutoverLink): Promise<void> {
+  const described = await link.source.describeTopics(sourceTopicsOf(link), link.signal)
+  const topics = new Map(described.map(topic => [topic.name, topic]))
+  for (const { sourceTopic, sourceTopicId } of link.mirrors) {
+    const topic = topics.get(sourceTopic)
+    if (!topic || !isSameTopicId(topic.topicId, sourceTopicId))
+      throw new CutoverFailure(`Source topic "${sourceTopic}" was deleted${topic ? ' and recreated' : ''}.`)
+    if (topic.mayRead === false) throw new CutoverFailure(`The link may no longer read source topic "${sourceTopic}".`)
+  }
+}
+
+async function assertBlocked(link: CutoverLink, { blocksWrites, topics }: CutoverRecord): Promise<void> {
+  const unblocked = blocksWrites && (await checkBlock(link, topics))
+  if (unblocked)
+    throw new CutoverFailure(
+      `The write block was removed: ${unblocked}. Strimzi's User Operator, for example, deletes ACLs that it does not manage.`,
+    )
 }
 
 const stillWritten = (topic: string): string => `source topic "${topic}" still receives writes`

@@ -11,6 +11,7 @@ import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
+import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
 import { readGroups } from './source-groups.ts'
 import { checkTransactions } from './transaction-check.ts'
@@ -77,6 +78,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
           run('write-block', 'FAILED', async () => [
             ...checkWriteBlock(link, await acls, request),
             ...(await checkAlterPermission(link)),
+            ...checkBlockReach(link, { atSource: await acls, preview: await preview.catch(() => []) }, request),
           ]),
         ]
       : []),

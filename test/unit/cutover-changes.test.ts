@@ -1,0 +1,26 @@
+/** Every change in every state of a cutover, and seeded pairs of changes, on the fakes. */
+import { test } from 'node:test'
+import { seededRandom } from '../../src/core/random.ts'
+import { CHANGE_NAMES, type History, nameOf, runHistory, STATES } from '../cutover/change-history.ts'
+import { ChangingFakes } from '../cutover/changing-fakes.ts'
+import { pick } from '../scenarios/chance.ts'
+
+const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const pairs = Number(process.env['LOCKSTEP_ROUNDS'] ?? 40)
+
+async function run(history: History): Promise<void> {
+  await runHistory(await new ChangingFakes().start(), history).catch(cause => {
+    throw new Error(`${nameOf(history)}: ${cause.message}`, { cause })
+  })
+}
+
+for (const change of CHANGE_NAMES)
+  test(`a cutover ends in time and leaves a cluster writable: ${change}`, async () => {
+    for (const state of STATES) await run({ state, changes: [change] })
+  })
+
+test(`a cutover ends in time and leaves a cluster writable after two changes (LOCKSTEP_SEED=${seed})`, async () => {
+  const random = seededRandom(seed)
+  for (let round = 0; round < pairs; round++)
+    await run({ state: pick(STATES, random), changes: [pick(CHANGE_NAMES, random), pick(CHANGE_NAMES, random)] })
+})
