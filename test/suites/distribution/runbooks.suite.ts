@@ -32,7 +32,7 @@ const steps = {
   ...stepsOf(MIGRATION, 'An open source', 'grantListed'),
   ...stepsOf(MIGRATION, 'A closed source', 'grantAll'),
   ...stepsOf(MIGRATION, '2. Create the link', 'createLink'),
-  ...stepsOf(MIGRATION, '4. Cut over', 'checkBlock', 'grantAlter', 'cutover'),
+  ...stepsOf(MIGRATION, '4. Cut over', 'checkBlock', 'grantAlter', 'cutover', 'status'),
   ...stepsOf(MIGRATION, 'Promoting manually', 'promote'),
   ...stepsOf(MIGRATION, '5. Finish', 'denyWrites', 'review', 'deleteLink'),
   ...stepsOf(MIGRATION, 'Rolling back', 'unblock', 'mirrorAgain'),
@@ -112,6 +112,7 @@ async function cutOver(move: Move): Promise<void> {
   match(await run(move, steps.cutover), RESTART)
   await awaitBlocked(move.app)
   await restart(move.app, move.to.secure)
+  match(await run(move, steps.status), new RegExp(move.app.group))
 }
 
 /** The consumer leaves a backlog, which it must find at the destination. */
@@ -187,6 +188,9 @@ async function migrate(move: Move, last: 'cutover' | 'promote'): Promise<void> {
   await prepare(move)
   await run(move, steps.createLink)
   await checkReadiness(move)
+  // The link's own user exists only at the source, which is no reason for a warning.
+  if (!move.site.isOpen && last === 'promote')
+    await eventually(() => run(move, `${quotedIn(MIGRATION, '3. Check readiness')} --strict`), WAIT)
   await permitBlock(move)
   if (last === 'promote') {
     await abortCutover(move)
