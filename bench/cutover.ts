@@ -57,5 +57,6 @@ async function measure({ rest }: LockstepNode): Promise<string> {
   }
   const ms = cutover.time_without_writers_ms ?? Number.NaN
   const states = [...spentMs].map(([state, spent]) => `${state} ${seconds(spent)}`).join(', ')
-  return `${seconds(ms)} without writers, ${Math.round(ms / Number(values.rtt))} times the RTT\n  ${states}`
+  const block = `block ${cutover.write_block}, quiet period ${seconds(cutover.quiet_period_ms)}`
+  return `${seconds(ms)} without writers, ${Math.round(ms / Number(values.rtt))} times the RTT\n  ${states}\n  ${block}`
 }
