@@ -1,4 +1,4 @@
-/** This version opens what the previous release stored, works beside it, and keeps its public surface. */
+/** This version opens what each release stored, works beside it, and keeps its public surface. */
 import { deepStrictEqual, doesNotMatch, ok } from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { Opened } from '../../opened.ts'
 import { skipWithout } from '../../requirements.ts'
 import { MirrorLink } from '../../scenarios/mirror-link.ts'
 import { Deployment, RESOURCES } from '../../upgrade/deployment.ts'
-import { previousRelease, skipWithoutHistory } from '../../upgrade/previous-release.ts'
+import { previousRelease, RELEASES, type Release, skipWithoutHistory } from '../../upgrade/previous-release.ts'
 import { declaredSurface, missingFrom, servedSurface } from '../../upgrade/public-surface.ts'
 
 const skip = skipWithoutHistory()
@@ -29,62 +29,68 @@ async function startUpgraded(node: LockstepNode): Promise<void> {
   await node.start()
 }
 
-test('every command, flag, property, metric and error of the release still exists', { skip }, async () => {
-  const released = await declaredSurface(await previousRelease())
-  const samples = [
-    'mirror failover --link VALUE',
-    'node-properties rest.listeners',
-    'metrics lockstep_mirror_lag_records',
-  ]
-  deepStrictEqual(missingFrom(released, samples), [])
-  deepStrictEqual(missingFrom(await declaredSurface(repositoryRoot), released), [])
-})
-
-test('a standalone node is upgraded after kill -9', { skip }, async t => {
-  const opened = new Opened()
-  t.after(() => opened.close())
-  const node = await opened.add(LockstepNode.start({ root: await previousRelease() }))
-  const deployment = await Deployment.start(opened, node.bootstrap)
-  await deployment.populate(node)
-  const released = await snapshot(deployment, [node])
-  ok(released.some(item => /^openapi .*failover post responses 200 .* mirror_topic_name type string$/.test(item)))
-  await node.kill()
-  await startUpgraded(node)
-  await deployment.assertRunning(node)
-  await eventually(async () => deepStrictEqual(missingFrom(await snapshot(deployment, [node]), released), []), {
-    intervalMs: 1000,
+for (const release of Object.keys(RELEASES) as Release[]) {
+  test(`every command, flag, property, metric and error of ${release} still exists`, { skip }, async () => {
+    const released = await declaredSurface(await previousRelease(release))
+    const samples = [
+      'mirror failover --link VALUE',
+      'node-properties rest.listeners',
+      'metrics lockstep_mirror_lag_records',
+    ]
+    deepStrictEqual(missingFrom(released, samples), [])
+    deepStrictEqual(missingFrom(await declaredSurface(repositoryRoot), released), [])
   })
-  await deployment.assertOperable(node)
-})
 
-test('two joined nodes are upgraded one after the other', { skip: skip || skipWithout('java') }, async t => {
-  const opened = new Opened()
-  t.after(() => opened.close())
-  const root = await previousRelease()
-  // The newest Kafka that the release can join.
-  const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
-  const first = await opened.add(startJoinedNode(cluster, { root }))
-  const properties = { 'lockstep.secret.key.file': join(first.dataDirectory, 'lockstep-secret.key') }
-  const second = await opened.add(startJoinedNode(cluster, { root, nodeId: 1002, properties }))
-  const deployment = await Deployment.start(opened, cluster.bootstrap)
-  await deployment.populate(first)
-  const released = await eventually(() => snapshot(deployment, [first, second]))
+  test(`a standalone node is upgraded from ${release} after kill -9`, { skip }, async t => {
+    const opened = new Opened()
+    t.after(() => opened.close())
+    const node = await opened.add(LockstepNode.start({ root: await previousRelease(release) }))
+    const deployment = await Deployment.start(opened, node.bootstrap)
+    await deployment.populate(node)
+    const released = await snapshot(deployment, [node])
+    ok(released.some(item => /^openapi .*failover post responses 200 .* mirror_topic_name type string$/.test(item)))
+    await node.kill()
+    await startUpgraded(node)
+    await deployment.assertRunning(node)
+    await eventually(async () => deepStrictEqual(missingFrom(await snapshot(deployment, [node]), released), []), {
+      intervalMs: 1000,
+    })
+    await deployment.assertOperable(node)
+  })
 
-  await first.stop()
-  await startUpgraded(first)
-  await deployment.assertRunning(first)
+  test(`two joined nodes are upgraded from ${release} one after the other`, {
+    skip: skip || skipWithout('java'),
+  }, async t => {
+    const opened = new Opened()
+    t.after(() => opened.close())
+    const root = await previousRelease(release)
+    // The newest Kafka that the release can join.
+    const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
+    const first = await opened.add(startJoinedNode(cluster, { root }))
+    const properties = { 'lockstep.secret.key.file': join(first.dataDirectory, 'lockstep-secret.key') }
+    const second = await opened.add(startJoinedNode(cluster, { root, nodeId: 1002, properties }))
+    const deployment = await Deployment.start(opened, cluster.bootstrap)
+    await deployment.populate(first)
+    const released = await eventually(() => snapshot(deployment, [first, second]))
 
-  // The upgraded node coordinates and writes state, which the old node must read in order to mirror its partitions.
-  await second.stop()
-  await eventually(() => MirrorLink.of(first, 'main').must('pause', ['active']))
-  await eventually(() => MirrorLink.of(first, 'main').must('resume', ['active']))
-  await second.start()
-  await deployment.assertRunning(second)
-  doesNotMatch(second.output, /state record cannot be read/)
+    await first.stop()
+    await startUpgraded(first)
+    await deployment.assertRunning(first)
 
-  await second.stop()
-  await startUpgraded(second)
-  await deployment.assertRunning(second)
-  await eventually(async () => deepStrictEqual(missingFrom(await snapshot(deployment, [first, second]), released), []))
-  await deployment.assertOperable(second)
-})
+    // The upgraded node coordinates and writes state, which the old node must read in order to mirror its partitions.
+    await second.stop()
+    await eventually(() => MirrorLink.of(first, 'main').must('pause', ['active']))
+    await eventually(() => MirrorLink.of(first, 'main').must('resume', ['active']))
+    await second.start()
+    await deployment.assertRunning(second)
+    doesNotMatch(second.output, /state record cannot be read/)
+
+    await second.stop()
+    await startUpgraded(second)
+    await deployment.assertRunning(second)
+    await eventually(async () =>
+      deepStrictEqual(missingFrom(await snapshot(deployment, [first, second]), released), []),
+    )
+    await deployment.assertOperable(second)
+  })
+}
