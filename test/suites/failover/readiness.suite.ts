@@ -3,8 +3,9 @@ import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
+import { CreateAclsApi } from '../../../src/protocol/messages/30-create-acls.ts'
 import type { ReadinessData } from '../../../src/rest/schemas/cutover.ts'
-import { patientKafkaJs } from '../../clients/kafkajs.ts'
+import { askBroker } from '../../clients/direct.ts'
 import { eventually } from '../../eventually.ts'
 import { JavaDriver } from '../../java/driver.ts'
 import { KafkaCluster, shortSession } from '../../kafka/cluster.ts'
@@ -180,7 +181,7 @@ test('a reverse is refused while a late commit would rewind a group', { skip }, 
   }
 })
 
-test('the groups of a source broker that is down are unknown, not absent', { skip }, async t => {
+test('the groups of a source broker that is down are unknown, not absent', { skip }, async () => {
   const groups = Array.from({ length: 8 }, (_, index) => `group-${index}`)
   const commitAll = (some: readonly string[], offset: number) =>
     Promise.all(some.map(group => commit(source, group, { 'orders-0': offset, 'clicks-0': offset })))
@@ -206,13 +207,10 @@ test('the groups of a source broker that is down are unknown, not absent', { ski
   await failsWith(/^groups FAILED .*2 of 4 partitions of __consumer_offsets have no leader/m)
 
   // A link that may not describe the offsets topic finds out with FindCoordinator.
-  const admin = patientKafkaJs(cluster.node(1).address).admin()
-  await admin.connect()
-  t.after(() => admin.disconnect())
   const resource = { resourceType: 2, resourceName: '__consumer_offsets', resourcePatternType: 3 }
-  await admin.createAcls({
-    acl: [{ ...resource, principal: 'User:other', host: '*', operation: 8, permissionType: 3 }],
-  })
+  const creations = [{ ...resource, principal: 'User:other', host: '*', operation: 8, permissionType: 3 }]
+  const { response } = await askBroker(cluster.node(1).address, broker => broker.send(CreateAclsApi, { creations }))
+  strictEqual(response.results[0]?.errorCode, 0)
   await failsWith(/^groups FAILED .*because partitions of __consumer_offsets have no leader/m)
 
   await inBothModes(async ({ node, side }) => {
