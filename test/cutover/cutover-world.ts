@@ -67,7 +67,12 @@ export async function startSource(
   return { bootstrap, distantBootstrap, line, rootBootstrap: `127.0.0.1:${root}`, admin }
 }
 
-export async function startDestination(opened: Opened, mode: Mode, root: string): Promise<CutoverDestination> {
+export async function startDestination(
+  opened: Opened,
+  mode: Mode,
+  root: string,
+  session = shortSession,
+): Promise<CutoverDestination> {
   const properties = { ...authorizer, 'super.users': 'User:ANONYMOUS' }
   if (mode === 'standalone') {
     const quick = {
@@ -78,9 +83,7 @@ export async function startDestination(opened: Opened, mode: Mode, root: string)
     const node = await opened.add(LockstepNode.start({ root, properties: { ...properties, ...quick } }))
     return { node, bootstrap: node.bootstrap }
   }
-  const cluster = await opened.add(
-    KafkaCluster.start({ version: '4.3.1', properties: { ...properties, ...shortSession } }),
-  )
+  const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1', properties: { ...properties, ...session } }))
   const node = await opened.add(startJoinedNode(cluster, { root, properties }))
   await eventually(() => node.rest.call('GET', '/links'))
   return { node, bootstrap: cluster.bootstrap }

@@ -14,6 +14,7 @@ import { CHANGE_NAMES, nameOf, OUTAGES, runHistory, STATES } from '../../cutover
 import { ChangingKafka, type Clusters, connect } from '../../cutover/changing-kafka.ts'
 import { MODES, type Mode, startDestination, startSource } from '../../cutover/cutover-world.ts'
 import { eventually } from '../../eventually.ts'
+import { shortSession } from '../../kafka/cluster.ts'
 import { Opened } from '../../opened.ts'
 import { skipWithout } from '../../requirements.ts'
 import { pick } from '../../scenarios/chance.ts'
@@ -24,6 +25,8 @@ const commitHash = createHash('sha256').update(commitOfBuild() ?? '')
 const seed = Number(process.env['LOCKSTEP_SEED'] ?? commitHash.digest().readUInt32BE())
 const random = seededRandom(seed)
 const BLOCK = ['--block-writes', '--source-allows-everyone=true', '--max-lag=1m', '--force']
+/** Nothing is killed here, and concurrent histories can starve a broker until it is fenced. */
+const LONG_SESSION = { ...shortSession, 'broker.session.timeout.ms': '30000' }
 
 const opened = new Opened()
 const clusters = new Map<Mode, Clusters>()
@@ -33,7 +36,7 @@ before(async () => {
   if (skip) return
   const starts = [
     startSource(opened, ['first'], 60),
-    ...MODES.map(mode => startDestination(opened, mode, repositoryRoot)),
+    ...MODES.map(mode => startDestination(opened, mode, repositoryRoot, LONG_SESSION)),
   ] as const
   await Promise.allSettled(starts)
   const [source, ...destinations] = await Promise.all(starts)
