@@ -11,7 +11,7 @@ export const RELEASES = {
 } as const
 export type Release = keyof typeof RELEASES
 
-const PATHS = ['src', 'docs/generated', 'package.json', 'package-lock.json', '.npmrc']
+const PATHS = ['src', 'scripts', 'docs/generated', 'package.json', 'package-lock.json', '.npmrc']
 const run = promisify(execFile)
 
 /** For the `skip` option of a test. Shallow clones and source archives do not have the release. */
