@@ -7,6 +7,7 @@ import { batchAt, type EngineWorld, mirrorRequest } from '../fakes/engine-world.
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-world.ts'
 import { type PeerCluster, PeerWorld } from '../fakes/peer-clusters.ts'
 import { answered, ask, states, writable } from '../fakes/reversed-peers.ts'
+import type { SourceGroups } from '../ports/index.ts'
 import { allowEveryone } from '../tasks/acls/write-block-acls.ts'
 
 const selection = { pattern: '.*' }
@@ -85,6 +86,49 @@ test('an offline group coordinator fails the check and the sync task, and a prom
   await run(world, 2)
   deepEqual([status(world), offsets(world)], ['STOPPED', [9, 9, 9]])
 })
+
+const including = (name: string, patternType = 'LITERAL') => ({ name, patternType, filterType: 'INCLUDE' })
+
+/** The link has never synced a group. The coordinator of `unseen` is offline. */
+async function withFilters(groupFilters: readonly object[]): Promise<EngineWorld> {
+  const world = await mirroring({ ...syncing, 'consumer.offset.group.filters': JSON.stringify({ groupFilters }) })
+  for (const group of ['unseen', 'online']) commitAtSource(world, group, { 'orders/0': 9 })
+  world.source.offlineGroups.add('unseen')
+  return world
+}
+
+for (const [which, filters] of [
+  ['is not named', [including('online'), including('absent')]],
+  ['is excluded', [including('online'), including('unseen'), { ...including('unseen'), filterType: 'EXCLUDE' }]],
+] as const)
+  test(`with literal filters, the offline coordinator of a group that ${which} blocks nothing`, async () => {
+    const world = await withFilters(filters)
+    equal((await report(world)).ready, true)
+    await act(world, 'promote')
+    await run(world, 2)
+    deepEqual([status(world), offsets(world)], ['STOPPED', [undefined, undefined, 9]])
+  })
+
+for (const [when, filter, listing] of [
+  ['a filter names its group', including('unseen'), undefined],
+  ['a prefix can match its groups', including('un', 'PREFIXED'), undefined],
+  ['a filter names its group and the list is unverified', including('unseen'), { groups: [], isUnverified: true }],
+] as const)
+  test(`an offline coordinator fails the check and holds a promote if ${when}`, async () => {
+    const world = await withFilters([including('online'), filter])
+    const { listGroups } = world.source as unknown as SourceGroups
+    if (listing) Object.assign(world.source, { listGroups: async () => listing })
+    const { ready, of } = await report(world)
+    equal(ready, false)
+    match(of('groups'), /^FAILED source: .*a group coordinator is offline/m)
+    await act(world, 'promote')
+    await run(world, 5)
+    equal(status(world), 'PENDING_STOPPED')
+    Object.assign(world.source, { listGroups })
+    world.source.offlineGroups.clear()
+    await run(world, 2)
+    deepEqual([status(world), offsets(world)], ['STOPPED', [undefined, 9, 9]])
+  })
 
 test('a failover syncs the groups that it can read, and warns of the others without waiting', async () => {
   const world = await withOfflineCoordinator()

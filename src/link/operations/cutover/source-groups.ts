@@ -2,6 +2,7 @@
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import type { GroupOffset, SourceGroupListing } from '../../ports/index.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
+import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
 import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
 
 export interface ReadingGroup {
@@ -32,7 +33,9 @@ export async function readGroups(link: CutoverLink): Promise<ReadingGroups> {
   const { source, configs, signal, groupActivity } = link
   const topics = new Set(sourceTopicsOf(link))
   const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
-  const listing = await source.listGroups(signal)
+  const listing = configs.must('consumer.offset.sync.enable')
+    ? await listSourceGroups(source, { filters, topicType: 'LOCAL_MIRROR' }, signal)
+    : await source.listGroups(signal)
   let { problem } = listing
   const byKind = groupKinds.map(async kind => {
     const groups = listing.groups.filter(kind.keeps)

@@ -10,6 +10,7 @@ import type { Destination, GroupOffset, MirrorLogState, SourceCluster } from '..
 import { taskErrorOf } from '../sync-task.ts'
 import { type GroupKind, shareGroupKind } from './group-kinds.ts'
 import type { GroupSyncStates } from './group-sync-states.ts'
+import { listSourceGroups } from './list-source-groups.ts'
 import { clampedOffset, type SourceCommit, type WantedOffset } from './plan-group.ts'
 import type { SyncedTopic, SyncedTopics } from './synced-topics.ts'
 import type { GroupToSync } from './write-group.ts'
@@ -45,7 +46,7 @@ export async function groupsToSync(
 ): Promise<FoundGroups> {
   const { source, kind, filters, clock, signal } = parts
   const read = { sequence, timeMs: clock.nowMs(), isShare: kind === shareGroupKind }
-  const { groups: all, problem } = await source.listGroups(signal)
+  const { groups: all, problem } = await listSourceGroups(source, { filters, topicType: of.topicType }, signal)
   const chosen = all.filter(group => kind.keeps(group) && isSelectedFor(filters, group.groupId, of.topicType))
   const listed = new Set(chosen.map(({ groupId }) => groupId))
   // A group can be missing from the list while its coordinator moves. Only OffsetFetch proves that offsets are gone.
