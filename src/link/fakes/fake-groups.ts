@@ -43,6 +43,7 @@ interface GroupsOfSource {
   readonly groups: PlacedOffsets
   readonly shareGroups: PlacedOffsets | undefined
   readonly offlineGroups: ReadonlySet<string>
+  readonly isGroupListUnverified: boolean
   readonly groupStates: ReadonlyMap<string, string>
 }
 
@@ -62,6 +63,7 @@ export function sourceGroups(source: GroupsOfSource, ask: () => void): SourceGro
           .filter(isOnline)
           .map(groupId => ({ groupId, protocolType, type, state: source.groupStates.get(groupId) ?? '' }))
       const groups = [...listed(source.groups, 'consumer', 'classic'), ...listed(source.shareGroups, 'share', 'share')]
+      if (source.isGroupListUnverified) return { groups, isUnverified: true }
       return { groups, ...(source.offlineGroups.size > 0 && { problem }) }
     },
     groupOffsets: async groupIds => {

@@ -53,6 +53,8 @@ export class FakeSource implements SourceClusterFactory {
   shareGroups: PlacedOffsets | undefined = new Map()
   /** Groups whose coordinator is offline. */
   readonly offlineGroups = new Set<string>()
+  /** The link lacks the permissions to find out from the list that a coordinator is offline. */
+  isGroupListUnverified = false
   /** The states that ListGroups reports. */
   readonly groupStates = new Map<string, string>()
   /** Set: every question fails with it. */

@@ -7,7 +7,6 @@ import { batchAt, type EngineWorld, mirrorRequest } from '../fakes/engine-world.
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-world.ts'
 import { type PeerCluster, PeerWorld } from '../fakes/peer-clusters.ts'
 import { answered, ask, states, writable } from '../fakes/reversed-peers.ts'
-import type { SourceGroups } from '../ports/index.ts'
 import { allowEveryone } from '../tasks/acls/write-block-acls.ts'
 
 const selection = { pattern: '.*' }
@@ -109,22 +108,20 @@ for (const [which, filters] of [
     deepEqual([status(world), offsets(world)], ['STOPPED', [undefined, undefined, 9]])
   })
 
-for (const [when, filter, listing] of [
-  ['a filter names its group', including('unseen'), undefined],
-  ['a prefix can match its groups', including('un', 'PREFIXED'), undefined],
-  ['a filter names its group and the list is unverified', including('unseen'), { groups: [], isUnverified: true }],
+for (const [when, filter, isUnverified] of [
+  ['a filter names its group', including('unseen'), false],
+  ['a prefix can match its groups', including('un', 'PREFIXED'), false],
+  ['a filter names its group and the list is unverified', including('unseen'), true],
 ] as const)
   test(`an offline coordinator fails the check and holds a promote if ${when}`, async () => {
     const world = await withFilters([including('online'), filter])
-    const { listGroups } = world.source as unknown as SourceGroups
-    if (listing) Object.assign(world.source, { listGroups: async () => listing })
+    world.source.isGroupListUnverified = isUnverified
     const { ready, of } = await report(world)
     equal(ready, false)
     match(of('groups'), /^FAILED source: .*a group coordinator is offline/m)
     await act(world, 'promote')
     await run(world, 5)
     equal(status(world), 'PENDING_STOPPED')
-    Object.assign(world.source, { listGroups })
     world.source.offlineGroups.clear()
     await run(world, 2)
     deepEqual([status(world), offsets(world)], ['STOPPED', [undefined, 9, 9]])
