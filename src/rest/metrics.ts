@@ -230,7 +230,7 @@ export const linkMetricRows: readonly LinkMetric[] = [
     name: 'lockstep_cutover_write_block_seconds',
     ofCoordinator: true,
     type: 'gauge',
-    help: 'Time since the unfinished cutover set its write block at the source; 0 without a block, and once the cutover has ended',
+    help: 'Time since the unfinished cutover set its write block at the source, or for which a running mirror has had the block of an ended cutover; otherwise 0',
     labels: ['link'],
     samples: perCutover(({ blockedMs }) => blockedMs / 1000),
   },

@@ -114,6 +114,8 @@ export interface CutoverView extends Omit<CutoverRecord, 'topics' | Bookkeeping>
   readonly writeBlock: WriteBlockState
   /** The mirror topics that are blocked at the source, including those of earlier cutovers. */
   readonly blockedTopics: readonly string[]
+  /** Those of them whose DENY no cutover of this link created. */
+  readonly deniedTopics?: readonly string[]
   readonly waitingFor: string | undefined
   readonly topics: readonly { readonly mirrorTopic: string; readonly endOffsets: number[] }[]
 }

@@ -9,7 +9,7 @@ export interface CutoverSummary {
   readonly deadlineMs: number | null
   /** When the unfinished cutover set its write block. Null if it has set none, or has ended. */
   readonly blockedSinceMs: number | null
-  /** How long that has lasted, by the node's clock, or 0. */
+  /** How long that has lasted, by the node's clock, or 0. Also counts an earlier block on a running mirror. */
   readonly blockedMs: number
   /** The mirror topics with a write block at the source, including those of earlier cutovers. */
   readonly blockedTopics: readonly string[]

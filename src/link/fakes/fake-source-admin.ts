@@ -55,8 +55,12 @@ export class FakeSourceAdmin implements SourceAdmin {
     return new Map(topics.map(topic => [topic, endsOf(topic)]))
   }
 
-  async lastTimestamps(): Promise<Map<bigint, number>> {
-    return new Map(this.producers)
+  /** The only topic of a producer. One without an entry writes every topic. */
+  readonly topicOfProducer = new Map<bigint, string>()
+
+  async lastTimestamps(topics: readonly string[]): Promise<Map<bigint, number>> {
+    const writes = (topic: string | undefined): boolean => topic === undefined || topics.includes(topic)
+    return new Map([...this.producers].filter(([id]) => writes(this.topicOfProducer.get(id))))
   }
 
   async ownUserNames(): Promise<string[]> {

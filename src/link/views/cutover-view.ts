@@ -2,9 +2,14 @@
 import type { CutoverRecord } from '../api/cutover-api.ts'
 import type { CutoverSummary } from '../api/cutover-status-api.ts'
 import { listed } from '../api/errors.ts'
-import { blockedTopicsOf, isInProgress } from '../state/records/cutover-record.ts'
+import { blockedTopicsOf, isInProgress, withoutBlocks } from '../state/records/cutover-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
-export function cutoverSummary(cutover: CutoverRecord, nowMs: number): CutoverSummary {
+export function cutoverSummary(
+  cutover: CutoverRecord,
+  nowMs: number,
+  leftover: readonly MirrorRecord[] = [],
+): CutoverSummary {
   const { state, startTimeMs, rollbackReason, writesEndedMs } = cutover
   const isBlocking = isInProgress(cutover) && cutover.blocksWrites && writesEndedMs >= 0
   const facts = {
@@ -13,7 +18,10 @@ export function cutoverSummary(cutover: CutoverRecord, nowMs: number): CutoverSu
     startTimeMs,
     deadlineMs: isInProgress(cutover) && state !== 'ROLLING_BACK' ? cutover.deadlineMs : null,
     blockedSinceMs: isBlocking ? writesEndedMs : null,
-    blockedMs: isBlocking ? Math.max(0, nowMs - writesEndedMs) : 0,
+    blockedMs: leftover.reduce(
+      (longest, { stateTimeMs }) => Math.max(longest, nowMs - stateTimeMs),
+      isBlocking ? Math.max(0, nowMs - writesEndedMs) : 0,
+    ),
     blockedTopics: blockedTopicsOf(cutover),
     rollbackReason,
   }
@@ -45,3 +53,17 @@ export function runningCutoverText(cutover: CutoverRecord | undefined, topic?: s
   const covers = cutover.topics.some(({ mirrorTopic }) => mirrorTopic === topic)
   return covers ? `The topic is part of a cutover that is ${cutover.state}. See lockstep cutover --status.` : undefined
 }
+
+/** The running mirrors whose source topic keeps the write block of an ended cutover. No cluster accepts their writes. */
+export function leftoverBlocks(cutover: CutoverRecord | undefined, mirrors: readonly MirrorRecord[]): MirrorRecord[] {
+  if (!cutover) return []
+  const blocks = isInProgress(cutover) ? withoutBlocks(cutover.blocks, cutover.topics) : cutover.blocks
+  const blocked = new Set(blocks.filter(block => block.createsDeny && !block.isMissing).map(block => block.mirrorTopic))
+  return mirrors.filter(
+    ({ mirrorTopic, state }) => blocked.has(mirrorTopic) && state !== 'STOPPED' && state !== 'PENDING_STOPPED',
+  )
+}
+
+export const leftoverBlockText = (mirrors: readonly MirrorRecord[]): string =>
+  `Neither cluster accepts writes to ${listed(mirrors.map(({ mirrorTopic }) => mirrorTopic))}: ` +
+  'the source keeps the write block of an earlier cutover. Lift it with lockstep cutover TOPIC --link LINK --unblock.'

@@ -16,6 +16,8 @@ export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'ta
   readonly staleReason: string | undefined
   /** Describes the cutover that is in progress. */
   readonly cutover: string | undefined
+  /** Describes a write block that an ended cutover has left on the source of a running mirror. */
+  readonly leftoverBlock?: string | undefined
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -31,6 +33,8 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
   })
   if (own) found.set(own[0], empty(...own))
   if (link.cutover !== undefined) found.set('CUTOVER_IN_PROGRESS', empty('CUTOVER_IN_PROGRESS', link.cutover))
+  if (link.leftoverBlock !== undefined)
+    found.set('SOURCE_WRITE_BLOCKED', empty('SOURCE_WRITE_BLOCKED', link.leftoverBlock))
   for (const { mirrorTopicName: topic, health } of link.mirrors)
     for (const { code, message } of health.reasons) {
       const reason = found.get(code) ?? empty(code, message)

@@ -4,7 +4,7 @@ import type { LinkState, LinkView } from '../api/engine-api.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
-import { cutoverSummary, runningCutoverText } from './cutover-view.ts'
+import { cutoverSummary, leftoverBlocks, leftoverBlockText, runningCutoverText } from './cutover-view.ts'
 import { linkHealthView } from './link-health-view.ts'
 import { categoryCounts, linkFigures, type ViewParts } from './mirror-view.ts'
 
@@ -27,6 +27,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const tasks = taskNames.map(name => taskView(context, link, name))
   const { shown, ...figures } = linkFigures(context, mirrors)
   const staleReason = context.destination.replication?.staleReason()
+  const leftover = leftoverBlocks(link.cutover, mirrors)
   return {
     name: link.name,
     linkId: link.linkId,
@@ -37,8 +38,15 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     remoteClusterId: link.mode === 'BIDIRECTIONAL' ? (link.remoteClusterId ?? null) : null,
     topicNames: mirrors.map(mirror => mirror.mirrorTopic).sort(),
     ...state,
-    health: linkHealthView({ ...state, tasks, staleReason, mirrors: shown, cutover: runningCutoverText(link.cutover) }),
-    ...(link.cutover && { cutover: cutoverSummary(link.cutover, context.clock.nowMs()) }),
+    health: linkHealthView({
+      ...state,
+      tasks,
+      staleReason,
+      mirrors: shown,
+      cutover: runningCutoverText(link.cutover),
+      leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
+    }),
+    ...(link.cutover && { cutover: cutoverSummary(link.cutover, context.clock.nowMs(), leftover) }),
     heldBackMs: context.runtime(link.linkId)?.heldBackMs ?? 0,
     ...figures,
     strandedMirrors: mirrors.filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records).length,

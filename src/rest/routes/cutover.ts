@@ -108,6 +108,7 @@ const cutoverData = (view: CutoverView, base: string, link: string): CutoverData
   blocks_writes: view.blocksWrites,
   write_block: view.writeBlock,
   blocked_topics: [...view.blockedTopics],
+  ...(view.deniedTopics && { denied_topics: [...view.deniedTopics] }),
   quiet_period_ms: view.quietPeriodMs,
   start_time_ms: view.startTimeMs,
   deadline_ms: view.deadlineMs,

@@ -67,6 +67,8 @@ export const CutoverData = item('KafkaCutover', {
   ]),
   /** The mirror topics that are blocked at the source, including those of earlier cutovers. */
   blocked_topics: Type.Array(Type.String()),
+  /** Those of them whose DENY no cutover of this link created. `cutover:unblock` does not remove it. */
+  denied_topics: Type.Optional(Type.Array(Type.String())),
   quiet_period_ms: Type.Integer(),
   start_time_ms: Type.Integer(),
   /** The cutover is rolled back unless its promote is decided by then. */
@@ -90,7 +92,7 @@ export const UnblockBody = Type.Object(
 export const UnblockData = item('KafkaCutoverUnblock', {
   link_name: Type.String(),
   unblocked_topics: Type.Array(Type.String()),
-  /** Selected topics that keep a DENY which no cutover created. */
+  /** Selected topics that keep a DENY which no cutover of this link created. */
   denied_topics: Type.Array(Type.String()),
   /** All topics of the link that stay blocked. */
   blocked_topics: Type.Array(Type.String()),

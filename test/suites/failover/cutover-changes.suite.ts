@@ -68,7 +68,8 @@ describe('the write block', { skip, concurrency: true }, () => {
     // A busy machine can make a producer pause, which rightly leaves the block unconfirmed.
     const confirmed = async () => {
       const opening = await openSite(t, 'standalone')
-      await opening.site.keepWriting('application', opening.site.topics[0], 100)
+      // The site has just written to both topics, so each needs a steady producer.
+      for (const topic of opening.site.topics) await opening.site.keepWriting('application', topic, 100)
       const { status, stdout, stderr } = await opening.cutover(...BLOCK)
       equal(status, 0, stdout + stderr)
       match(stdout.replaceAll(/\s+/g, ' '), /acks=0.*Writes stay blocked at the source/)

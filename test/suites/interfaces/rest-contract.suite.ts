@@ -224,7 +224,7 @@ test('our own additions: groups, ACLs and history of a link, preflight, tasks, r
 
 test('a cutover is checked, begun, described, aborted and unblocked', { skip }, async () => {
   const path = `${L}/cutover`
-  const body = { mirror_topic_names: ['kept'], quiet_period_ms: 600_000 }
+  const body = { mirror_topic_names: ['kept'], quiet_period_ms: 100_000 }
   await refused({ method: 'GET', path }, [404, 40403])
   await ask({ method: 'POST', path: `${path}:check`, body }, 200, own.readiness)
   await eventually(() => ask({ method: 'POST', path, body }, 200, own.cutover))

@@ -16,6 +16,7 @@ import { wrapText } from '../../text-width.ts'
 import { UsageError } from '../../usage-error.ts'
 import { counted, dateText } from '../../words.ts'
 import { acrossOutages } from './across-outages.ts'
+import { assertStillBlocked, replayText, unblockHint } from './block-notices.ts'
 import { printCutover, printReadiness } from './cutover-output.ts'
 import { printStatus } from './status.ts'
 import { unblock } from './unblock.ts'
@@ -49,16 +50,19 @@ export const cutOver: CommandAction<Options> = async (context, topics, options) 
   if (options.status) return await printStatus(context, options.link)
   if (options.unblock) return await unblock(context, topics, options)
   if (options.abort) return await abort(context, options)
-  await checkAndConfirm(context, body, options)
+  const last = await checkAndConfirm(context, body, options)
   if (options.dryRun) return
   await steering(context, async ({ signal, lines }) => {
     const begun = await begin(context, body, { ...options, signal })
     const cutover = await follow(context, begun, { signal, lines })
+    const isReplay = last?.state === 'COMPLETED' && last.start_time_ms === cutover.start_time_ms
+    if (isReplay) printNotice(context, replayText(cutover))
     printCutover(context, cutover)
     const stranded = cutover.stranded_records
     if (cutover.state === 'ROLLED_BACK') throw new (signal.aborted ? Interrupted : Error)(rollbackText(cutover))
     if (stranded === 0 && cutover.write_block === 'MISSING')
       throw new PartlyFailed('Both clusters accept writes. Stop the producers at the source.')
+    if (stranded === 0 && isReplay && options.blockWrites) assertStillBlocked(cutover)
     if (stranded === 0) return
     const amount = stranded === null ? 'Records may have' : counted(stranded, 'record')
     throw new PartlyFailed(`${amount} reached the source after the promote. Check lockstep mirror list.`)
@@ -140,18 +144,28 @@ async function check(
   }, retryOptions(context))
 }
 
-async function checkAndConfirm(context: CommandContext, body: CutoverBody, options: Options): Promise<void> {
+/** Returns the completed cutover whose result the command repeats, if any. */
+async function checkAndConfirm(
+  context: CommandContext,
+  body: CutoverBody,
+  options: Options,
+): Promise<CutoverData | undefined> {
   const { last, report } = await check(context, body, options)
-  if (!report) return context.terminal.err('A cutover is in progress. It keeps its original options.\n')
+  if (!report) {
+    context.terminal.err('A cutover is in progress. It keeps its original options.\n')
+    return undefined
+  }
   // A repeated command prints the result of the first.
   const promoted = new Set(last?.topics.map(topic => topic.mirror_topic_name))
   const isRepeated = (body.mirror_topic_names ?? []).every(name => promoted.has(name))
-  if (!options.dryRun && last?.state === 'COMPLETED' && isRepeated && report.mirror_topic_names.length === 0) return
+  if (!options.dryRun && last?.state === 'COMPLETED' && isRepeated && report.mirror_topic_names.length === 0)
+    return last
   if (context.format === 'human' || options.dryRun || !report.ready) printReadiness(context, report)
   if (!report.ready) throw new PartlyFailed(`Link "${options.link}" is not ready for a cutover. Nothing was changed.`)
   const action = options.blockWrites ? 'Block writes at the source' : 'Wait until producers have stopped'
   const question = `${action}, then permanently promote ${counted(report.mirror_topic_names.length, 'topic')}?`
   if (!options.dryRun) await confirm(context, options.force, async () => question)
+  return undefined
 }
 
 async function lastCutover({ rest }: CommandContext, options: Options): Promise<CutoverData | undefined> {
@@ -208,11 +222,6 @@ async function follow(
 
 const statusText = ({ state, waiting_for: reason }: CutoverData): string =>
   reason ? `${state}: ${plain(reason)}` : state
-
-const unblockHint = ({ state, blocked_topics: blocked = [] }: CutoverData): string =>
-  blocked.length > 0 && state !== 'PROMOTING'
-    ? ` The source still blocks ${counted(blocked.length, 'topic')}: see lockstep cutover --unblock.`
-    : ''
 
 function rollbackText(cutover: CutoverData): string {
   const lifted = cutover.write_block === 'LIFTED' ? ', and its write block is lifted' : ''

@@ -101,9 +101,10 @@ export class BlockKeeper {
     return await this.#context.operations.run(cutoverQueue(linkId), async () => {
       const link = this.#endedCutoverOf(name)
       const selected = this.#selected(link, request.topics)
+      const inDoubt = link.cutover && link.cutover.lateAclsUntilMs >= 0 ? link.cutover.topics : []
       const { source } = requireRunning(this.#context, linkId)
       const { own, foreign } = await this.#atSource(name, async signal => {
-        const found = await findBlocks({ source, signal }, selected)
+        const found = await findBlocks({ source, signal }, selected, inDoubt)
         while (!request.validateOnly && (await liftBlock({ source, signal }, found.own))) {
           await sleep(this.#context.clock, POLL_MS, signal)
           signal.throwIfAborted()
@@ -131,7 +132,7 @@ export class BlockKeeper {
     return link
   }
 
-  /** Older versions recorded only the last cutover, so a name needs no record: its markers identify the block. */
+  /** A topic without a recorded block is selected too, so that the result reports its DENY. */
   #selected({ name, linkId, cutover }: LinkRecord, names: readonly string[] | undefined): SourceBlock[] {
     const selected = names ?? cutover?.topics.map(({ mirrorTopic }) => mirrorTopic)
     if (!selected) throw linkError('CUTOVER_NOT_FOUND', { link: name })

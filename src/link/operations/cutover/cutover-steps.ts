@@ -7,11 +7,12 @@ import { withDeadline } from '../../state/deadline.ts'
 import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
+import { leftoverBlockText } from '../../views/cutover-view.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, hasBegunToStop, sourceTopicsOf } from './cutover-link.ts'
 import type { Drain } from './drain.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkedBlocks, liftBlock, liftDenies, prepareBlock, setBlock } from './write-block.ts'
-import { OBSERVATION_MS, type WriterPace } from './writer-pace.ts'
+import { OBSERVING_TIMEOUT_MS_MIN, type WriterPace } from './writer-pace.ts'
 
 /** What the step waits for, or the change to record. */
 export type StepResult = string | Partial<CutoverRecord>
@@ -59,16 +60,24 @@ export const mayRollBack = ({ mirrors }: Pick<CutoverLink, 'mirrors'>, cutover: 
 async function prepare(link: DrivenLink, cutover: CutoverRecord, pace: WriterPace): Promise<StepResult> {
   const pending = pace.hasBegun ? undefined : await prepareBlock(link, cutover.topics)
   if (pending) return pending
-  const hasTime = cutover.deadlineMs - cutover.startTimeMs >= 3 * OBSERVATION_MS
+  const hasTime = cutover.deadlineMs - cutover.startTimeMs >= OBSERVING_TIMEOUT_MS_MIN
   const found = hasTime ? await pace.poll(link) : ({ kind: 'unsteady' } as const)
   if (!found) return 'observing the producers before the block'
   const silenceMs = found.kind === 'steady' ? Math.max(QUIET_PERIOD_MS_MIN, found.silenceMs) : Number.POSITIVE_INFINITY
+  const quietPeriodMs = cutover.mayShortenQuietPeriod
+    ? Math.min(silenceMs, cutover.quietPeriodMs)
+    : cutover.quietPeriodMs
+  // The readiness check could not know how far the quiet period would shrink.
+  if (cutover.mayShortenQuietPeriod && link.clock.nowMs() + quietPeriodMs >= cutover.deadlineMs)
+    throw new CutoverFailure(
+      `The quiet period of ${quietPeriodMs} ms cannot elapse before the timeout, so no producer was blocked. Raise --timeout.`,
+    )
   return {
     state: 'BLOCKING',
     writesEndedMs: link.clock.nowMs(),
     blocks: withBlocks(cutover.blocks, cutover.topics),
     hadSteadyWriters: silenceMs <= cutover.quietPeriodMs,
-    quietPeriodMs: cutover.mayShortenQuietPeriod ? Math.min(silenceMs, cutover.quietPeriodMs) : cutover.quietPeriodMs,
+    quietPeriodMs,
   }
 }
 
@@ -155,13 +164,15 @@ async function rollBack(link: DrivenLink, { topics, blocksWrites, blocks }: Cuto
 }
 
 /** These follow from the blocks, so that they end when a block is lifted. */
-export function blockWarnings(cutover: CutoverRecord): string[] {
+export function blockWarnings(cutover: CutoverRecord, leftover: readonly MirrorRecord[]): string[] {
   const names = (blocks: readonly SourceBlock[]): string[] => blocks.map(({ mirrorTopic }) => mirrorTopic)
   const kept = cutover.state === 'ROLLED_BACK' ? ownBlocksOf(cutover).filter(({ isMissing }) => !isMissing) : []
+  const mirrored = new Set(leftover.map(({ mirrorTopic }) => mirrorTopic))
   return [
+    ...(leftover.length > 0 ? [leftoverBlockText(leftover)] : []),
     ...warning(
       'These topics were promoted or failed over, and stay blocked',
-      names(kept.filter(({ createsDeny }) => createsDeny)),
+      names(kept.filter(({ createsDeny, mirrorTopic }) => createsDeny && !mirrored.has(mirrorTopic))),
     ),
     ...warning(
       'These topics stay blocked by a DENY that the cutover did not create',

@@ -207,7 +207,9 @@ for (const [timeoutMs, expected] of [
         const world = await mirroring()
         const { admin } = world.source
         admin.effect = change => world.process.effect('change source ACLs', change)
-        await begin(world, { ...blocking, timeoutMs })
+        const timesOut = expected[0] === 'ROLLED_BACK'
+        if (timesOut) admin.unreplicated = 2
+        await begin(world, { ...blocking, timeoutMs, ...(timesOut && { quietPeriodMs: 100 }) })
         world.process.planCrash({ at, side })
         await run(world, 3)
         if (!world.process.killed) return ok(at > 6)

@@ -28,7 +28,7 @@ import {
 } from '../../runtime/operation-context.ts'
 import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
-import { runningCutoverText } from '../../views/cutover-view.ts'
+import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import {
@@ -125,6 +125,7 @@ export class Cutovers implements CutoversApi {
       groupOffsets: this.#engine.listGroupOffsets(name),
       topicConfigs,
       unmirrored,
+      cutover: desired.link(link.linkId)?.cutover,
     }
     const report = await checkReadiness(checked, request)
     const message = runningCutoverText(desired.link(link.linkId)?.cutover)
@@ -170,6 +171,7 @@ export class Cutovers implements CutoversApi {
     // A producer may have written to the source since the cutover completed.
     const strandedRecords = strandedNow > 0 ? Math.max(strandedNow, cutover.strandedRecords) : cutover.strandedRecords
     const known = writeBlockOf({ ...cutover, strandedRecords })
+    const leftover = leftoverBlocks(cutover, this.#context.desired.mirrorsOf(linkId))
     const isClaim = known === 'CONFIRMED' || known === 'UNCONFIRMED'
     return {
       ...cutover,
@@ -177,7 +179,8 @@ export class Cutovers implements CutoversApi {
       strandedRecords,
       writeBlock: isClaim && this.#blocks.isUnreadable(linkId) ? 'UNKNOWN' : known,
       blockedTopics: blockedTopicsOf(cutover),
-      warnings: [...cutover.warnings, ...blockWarnings(cutover)],
+      deniedTopics: blockedTopicsOf({ ...cutover, blocks: cutover.blocks.filter(({ createsDeny }) => !createsDeny) }),
+      warnings: [...cutover.warnings, ...blockWarnings(cutover, leftover)],
       waitingFor: this.#waitingFor.get(linkId),
     }
   }

@@ -1,13 +1,14 @@
 /** The readiness report: what would prevent a cutover, or affect clients after it. It changes nothing. */
 
 import { messageOf } from '../../../core/errors.ts'
-import type { CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
+import type { CutoverRecord, CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { listed } from '../../api/errors.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { brokerFence } from '../../ports/index.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
+import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
@@ -15,9 +16,11 @@ import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
 import { readGroups } from './source-groups.ts'
 import { checkTransactions } from './transaction-check.ts'
+import { OBSERVATION_MS, OBSERVING_TIMEOUT_MS_MIN } from './writer-pace.ts'
 
 export interface CheckedLink extends CutoverLink {
   readonly view: LinkView
+  readonly cutover: CutoverRecord | undefined
   /** By selected name. Undefined if the link has no such mirror. */
   readonly mirrorViews: ReadonlyMap<string, MirrorView | undefined>
   readonly groupOffsets: readonly GroupOffsetView[]
@@ -58,10 +61,20 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   const autoCreates = link.configs.must('auto.create.mirror.topics.enable')
   const limits = { timeoutMs: request.timeoutMs ?? TIMEOUT_MS, quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS }
   const checks = await Promise.all([
-    run('mirrors', 'FAILED', async () => [...checkLink(link), ...(await checkMirrors(link, await preview))]),
+    run('mirrors', 'FAILED', async () => [
+      ...checkLink(link),
+      ...checkLeftoverBlocks(link, request),
+      ...(await checkMirrors(link, await preview)),
+    ]),
     run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored)),
     run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX)),
-    run('producers', 'WARNING', async () => checkProducers(await preview)),
+    run('producers', 'WARNING', async () => {
+      const rows = await preview
+      const blocks = request.blockWrites === true && (await acls).kind === 'acls'
+      const mayShrink =
+        blocks && request.quietPeriodMs === undefined && rows.some(row => row.sourceLastWriteAgeMs !== undefined)
+      return [...checkProducers(rows), ...checkQuietPeriod(link, limits, mayShrink)]
+    }),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
       const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
       return [...checkUnsyncable(link, rows), ...atSource]
@@ -151,6 +164,27 @@ function checkProducers(preview: readonly AlterMirrorRow[]): Finding[] {
     if (ageMs === undefined) return []
     return finding('INFO', topic, `The source topic received writes in the last ${Math.ceil(ageMs / 1000) || 1} s.`)
   })
+}
+
+/** `mayShrink` is true if steady producers could shorten the quiet period. */
+function checkQuietPeriod(
+  { view }: CheckedLink,
+  { timeoutMs, quietPeriodMs }: DrainLimits,
+  mayShrink: boolean,
+): Finding[] {
+  const observes = mayShrink && timeoutMs >= OBSERVING_TIMEOUT_MS_MIN
+  if (timeoutMs > quietPeriodMs + (observes ? OBSERVATION_MS : 0)) return []
+  const problem = `The quiet period of ${quietPeriodMs} ms cannot elapse within the timeout of ${timeoutMs} ms`
+  const condition = observes ? ', unless steady producers shorten it' : ''
+  return [finding(observes ? 'WARNING' : 'FAILED', view.name, `${problem}${condition}. Raise --timeout.`)]
+}
+
+/** A cutover with a block takes over the earlier one, and lifts it if it rolls back. */
+function checkLeftoverBlocks({ view, cutover, mirrors }: CheckedLink, { blockWrites }: CutoverRequest): Finding[] {
+  const leftover = leftoverBlocks(cutover, mirrors)
+  return leftover.length > 0
+    ? [finding(blockWrites ? 'WARNING' : 'FAILED', view.name, leftoverBlockText(leftover))]
+    : []
 }
 
 const UNMIRRORED = { due: 'FAILED', blocked: 'WARNING', 'not-included': 'INFO' } as const

@@ -113,10 +113,16 @@ test('unblocking covers the last cutover by default, and an earlier one by name'
   deepEqual(await unblock(world, ['orders']), { unblockedTopics: [], deniedTopics: [], blockedTopics: [] })
 })
 
-test('a block that the link has not recorded is lifted by its markers', async () => {
+test("another link's block is reported and never lifted, although it has the same markers", async () => {
   const world = await mirroring()
   world.source.acls = { kind: 'acls', acls: block }
-  deepEqual([(await unblock(world, ['orders'])).unblockedTopics, world.source.admin.acls], [['orders'], []])
+  const refused = { unblockedTopics: [], deniedTopics: ['orders'] }
+  deepEqual(await unblock(world, ['orders']), { ...refused, blockedTopics: [] })
+  await begin(world)
+  await world.engine.cutovers.abort('west')
+  await run(world, 1)
+  deepEqual(view(world).deniedTopics, ['orders'])
+  deepEqual([await unblock(world), world.source.admin.acls], [{ ...refused, blockedTopics: ['orders'] }, block])
 })
 
 test('a record of an older version has the block that its state implies', () => {
@@ -181,7 +187,8 @@ for (const [response, state] of [
 
 test('a DENY that the operator creates after an orderly rollback stays', async () => {
   const world = await mirroring()
-  await begin(world, { ...quick, timeoutMs: 500 })
+  world.source.admin.unreplicated = 2
+  await begin(world, { ...quick, quietPeriodMs: 100, timeoutMs: 500 })
   await run(world, 1)
   await world.source.admin.createAcls([deny])
   await run(world, 11)
@@ -235,4 +242,57 @@ test('the readiness report warns of producers that the block would not bind, and
   const link = { mirrors: [], configs: new LinkConfigs(new Map([['sasl.mechanism', 'AWS_MSK_IAM']])) }
   const [first] = checkBlockReach(link, { atSource: world.source.acls, preview: [] }, blocking)
   match(`${first?.status} ${first?.message}`, /^WARNING The source uses IAM/)
+})
+
+for (const [name, periodMs, producerId, expected] of [
+  ['that an unbound producer writes rarely keeps the long quiet period', 8000, undefined, ['ROLLED_BACK', 10_000]],
+  ['that a steady producer writes rarely allows the short quiet period', 8000, 1n, ['COMPLETED', 1000]],
+  ['that is idle allows the short quiet period', undefined, undefined, ['COMPLETED', 1000]],
+] as const)
+  test(`a second topic ${name}`, async () => {
+    const world = await mirroring()
+    world.source.addTopic('payments', 1)
+    await world.engine.createMirror('west', mirrorRequest('payments'))
+    const partition = world.source.topics.get('payments')?.partitions[0]
+    if (producerId === undefined) world.source.admin.topicOfProducer.set(1n, 'orders')
+    await run(world, 26, ms => {
+      steadily(world)
+      const isBound = producerId !== undefined && isDenied(world)
+      if (periodMs && ms % periodMs === 0 && !isBound) partition?.append(batchAt(partition.highWatermark, 1))
+      if (ms === 8250) void begin(world, blocking)
+    })
+    deepEqual([view(world).state, view(world).quietPeriodMs], expected)
+  })
+
+test('a quiet period that cannot elapse is predicted before any producer is blocked', async () => {
+  const world = await mirroring()
+  await run(world, 65)
+  for (const request of [blocking, { selection: blocking.selection }])
+    await rejects(begin(world, { ...request, timeoutMs: 8000 }), /not ready.*quiet period of 10000 ms cannot elapse/)
+  write(world)
+  await run(world, 3)
+  const request = { ...blocking, timeoutMs: 10_000 }
+  await rejects(begin(world, { ...request, strict: true }), /not ready/)
+  await begin(world, request)
+  await run(world, 4, () => equal(isDenied(world), false))
+  deepEqual([view(world).state, view(world).writesEndedMs, world.source.admin.acls], ['ROLLED_BACK', -1, []])
+  match(view(world).rollbackReason ?? '', /no producer was blocked/)
+})
+
+test('a block on a topic that is mirrored again shows in health, the metric and the dry run', async () => {
+  const world = await mirroring()
+  const { selection } = blocking
+  const link = () => world.engine.describeLink('west')
+  await begin(world)
+  await run(world, 3)
+  world.cluster.deleteTopic('orders')
+  await run(world, 1)
+  await world.engine.createMirror('west', mirrorRequest('orders'))
+  await run(world, 6)
+  deepEqual([link().health.level, link().health.reasons[0]?.code], ['UNHEALTHY', 'SOURCE_WRITE_BLOCKED'])
+  ok((link().cutover?.blockedMs ?? 0) >= 5000)
+  await rejects(begin(world, { selection }), /not ready.*Neither cluster accepts writes to orders.*--unblock/)
+  match(view(world).warnings.join(), /^Neither cluster/)
+  await unblock(world)
+  deepEqual([link().health.level, link().cutover?.blockedMs], ['HEALTHY', 0])
 })

@@ -71,16 +71,22 @@ export async function checkedBlocks({ source, signal }: Source, topics: Topics):
   })
 }
 
-/** An entry belongs to a cutover if it is recorded or has a marker. `foreign` topics have a DENY that does not. */
+/**
+ * Only a recorded DENY belongs to this link, because every link writes the same markers. `foreign` topics have another.
+ * `inDoubt` topics may have markers, and no DENY, from a CreateAcls request that took effect after its rollback.
+ */
 export async function findBlocks(
   link: Source,
   topics: Topics,
+  inDoubt: Topics,
 ): Promise<Record<'own' | 'foreign', readonly SourceBlock[]>> {
   const isPresent = await readAcls(link)
+  const late = new Set(inDoubt.map(({ sourceTopic }) => sourceTopic).filter(topic => !isPresent(denyWrites(topic))))
+  const isLate = (acl: AclBinding): boolean => late.has(acl.resourceName) && isPresent(markerOf(acl))
   const blocks = topics.map(topic => ({
     ...topic,
-    createsDeny: topic.createsDeny || isPresent(markerOf(denyWrites(topic.sourceTopic))),
-    createsAllow: topic.createsAllow || isPresent(markerOf(allowEveryone(topic.sourceTopic))),
+    createsDeny: topic.createsDeny || isLate(denyWrites(topic.sourceTopic)),
+    createsAllow: topic.createsAllow || isLate(allowEveryone(topic.sourceTopic)),
     isMissing: !isPresent(denyWrites(topic.sourceTopic)),
   }))
   return {
