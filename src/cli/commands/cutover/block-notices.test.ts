@@ -1,3 +1,4 @@
+/** The notices and exit code of a repeated cutover, and when --unblock is recommended. */
 import { doesNotThrow, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { CutoverData } from '../../../rest/schemas/cutover.ts'
