@@ -134,12 +134,15 @@ test('a broker that stays behind is named, and the failover completes when it ha
 })
 
 test('--wait and verify ride out the death of the coordinator', { skip }, async () => {
-  await createSyncedMirrors('waited', 'listed', 'growing')
+  await createSyncedMirrors('waited', 'listed', 'growing', 'verified')
+  // A verification pays for a read afterwards, so only a partition that takes a second read of 512 KiB keeps it running.
+  await world.there.produce('verified', { partition: 0, batch: 10, generate: { count: 70, valueBytes: 10_000 } })
+  await hasRecords('verified', [80, 10])
   await link.alter({ 'metadata.max.age.ms': '1000' })
   const coordinatorId = (await nodesAt(first)).find(node => node.link_coordinator)?.node_id
   if (coordinatorId === 1001) [first, second] = [second, first]
   link = MirrorLink.of(first, link.name)
-  const verified = cli(first, 'verify growing --max-bytes-per-second 500')
+  const verified = cli(first, 'verify verified --max-bytes-per-second 100000')
   await eventually(
     async () => match(JSON.stringify(await first.rest.call('GET', `/links/${link.name}/verifications`)), /RUNNING/),
     { intervalMs: 50 },
