@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { repositoryRoot } from '../../support/cache.ts'
 import { runTool, type ToolResult } from '../../support/child-process.ts'
-import { type ClientFixture, startClientFixture } from '../../support/client-mode/client-fixture.ts'
+import { type ClientFixture, diagnosing, startClientFixture } from '../../support/client-mode/client-fixture.ts'
 import { assertHoldsExactly, readCommitted } from '../../support/client-mode/committed-records.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
@@ -62,15 +62,7 @@ let nodes: readonly [LockstepNode, LockstepNode]
 const runningNode = (): LockstepNode => nodes.find(({ pid }) => pid !== undefined) ?? nodes[0]
 const link = (): MirrorLink => MirrorLink.of(runningNode(), LINK)
 
-/** Adds the state of the mirrors and the output of all processes to a failure. */
-const diagnosed = (body: () => Promise<void>) => async (): Promise<void> => {
-  try {
-    await body()
-  } catch (error) {
-    if (!fixture) throw error
-    throw new Error(`${error instanceof Error ? error.stack : error}\n${await fixture.diagnosis()}`)
-  }
-}
+const diagnosed = diagnosing(() => fixture)
 
 describe('client mode', { skip: skipWithout('java') }, () => {
   before(

@@ -3,6 +3,7 @@
  * `min.insync.replicas=2`, and two nodes without disks that have only the documented permissions.
  */
 import { messageOf } from '../../../src/core/errors.ts'
+import { repositoryRoot } from '../cache.ts'
 import { javaProperties } from '../clients/client-security.ts'
 import { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
@@ -11,6 +12,7 @@ import { LockstepNode } from '../lockstep-process.ts'
 import { Opened } from '../opened.ts'
 import { eagerCleaner } from '../scenarios/compacted-topic.ts'
 import { TopicSide } from '../scenarios/topic-side.ts'
+import type { Acl } from '../security/acls-in-force.ts'
 import { authOf, grant, securityOf } from '../security/plain-cluster.ts'
 import { writeSecretKey } from '../security/secret-key-file.ts'
 import { allow, CLUSTER } from '../security/secured-cluster.ts'
@@ -27,6 +29,15 @@ const NODE_PERMISSIONS = [
 const APPLICATION_PERMISSIONS = allow('app', ['TOPIC', '*'], 'READ', 'WRITE')
 
 const OUTPUT_CHARS = 8000
+
+export interface ClientFixtureOptions {
+  /** The source tree or installed package that the nodes run. Default: this clone. */
+  readonly root?: string
+  /** Gives the source SASL and an authorizer too. `there` is then a super user. */
+  readonly isSourceSecured?: boolean
+  /** The destination's ACLs, except for those of the nodes. Default: `app` may read and write every topic. */
+  readonly applicationPermissions?: readonly Acl[]
+}
 
 export interface ClientFixture {
   readonly source: KafkaCluster
@@ -45,17 +56,18 @@ export interface ClientFixture {
   readonly close: () => Promise<void>
 }
 
-export async function startClientFixture(): Promise<ClientFixture> {
+export async function startClientFixture(options: ClientFixtureOptions = {}): Promise<ClientFixture> {
   const opened = new Opened()
   try {
-    return await start(opened)
+    return await start(opened, options)
   } catch (error) {
     await opened.close()
     throw error
   }
 }
 
-async function start(opened: Opened): Promise<ClientFixture> {
+async function start(opened: Opened, options: ClientFixtureOptions): Promise<ClientFixture> {
+  const { root = repositoryRoot, isSourceSecured = false, applicationPermissions = APPLICATION_PERMISSIONS } = options
   const [cluster, source, driver] = await opened.all<[KafkaCluster, KafkaCluster, JavaDriver]>([
     KafkaCluster.start({
       version: destinationVersion() ?? NEWEST_KAFKA,
@@ -70,12 +82,15 @@ async function start(opened: Opened): Promise<ClientFixture> {
         'min.insync.replicas': '2',
       },
     }),
-    KafkaCluster.start({ version: '4.3.1', properties: eagerCleaner }),
+    KafkaCluster.start({
+      version: '4.3.1',
+      properties: { ...eagerCleaner, ...(isSourceSecured && securityOf('broker')) },
+    }),
     JavaDriver.start({ version: '4.3.1' }),
   ])
   const { address: bootstrap, dataDirectory } = cluster.node(1)
   const here = new TopicSide(driver, { bootstrap, dataDirectory, auth: authOf('admin') })
-  await grant(cluster, here, [...NODE_PERMISSIONS, ...APPLICATION_PERMISSIONS])
+  await grant(cluster, here, [...NODE_PERMISSIONS, ...applicationPermissions])
 
   const secretKeyFile = await writeSecretKey(opened)
   const propertiesOf: ClientFixture['propertiesOf'] = user => {
@@ -95,13 +110,17 @@ async function start(opened: Opened): Promise<ClientFixture> {
   return {
     source,
     cluster,
-    there: new TopicSide(driver, { bootstrap: source.bootstrap, dataDirectory: source.node(1).dataDirectory }),
+    there: new TopicSide(driver, {
+      bootstrap: source.bootstrap,
+      dataDirectory: source.node(1).dataDirectory,
+      auth: isSourceSecured ? authOf('admin') : undefined,
+    }),
     here,
     application: new TopicSide(driver, { bootstrap, dataDirectory, auth: authOf('app') }),
     propertiesOf,
     async startNode() {
-      const options = { clusterId: cluster.clusterId, properties: propertiesOf('lockstep') }
-      const node = await opened.add(LockstepNode.start(options))
+      const properties = propertiesOf('lockstep')
+      const node = await opened.add(LockstepNode.start({ root, clusterId: cluster.clusterId, properties }))
       nodes.push(node)
       return node
     },
@@ -109,6 +128,20 @@ async function start(opened: Opened): Promise<ClientFixture> {
     close: () => opened.close(),
   }
 }
+
+/** Returns a wrapper for tests, which adds the fixture's diagnosis to a failure. */
+export const diagnosing =
+  (fixtureOf: () => Pick<ClientFixture, 'diagnosis'> | undefined) =>
+  (body: () => Promise<void>) =>
+  async (): Promise<void> => {
+    try {
+      await body()
+    } catch (error) {
+      const fixture = fixtureOf()
+      if (!fixture) throw error
+      throw new Error(`${error instanceof Error ? error.stack : error}\n${await fixture.diagnosis()}`)
+    }
+  }
 
 async function diagnose(cluster: KafkaCluster, nodes: readonly LockstepNode[]): Promise<string> {
   const running = nodes.find(({ pid }) => pid !== undefined)
