@@ -14,7 +14,8 @@ import type { BatchWrite } from '../records/plan-writes.ts'
 import { stampBatch } from '../records/stamp-batch.ts'
 import { LateRequests } from './late-requests.ts'
 import type { LeaderLog } from './leader-log.ts'
-import { MARKER_BYTES_MAX, readTail } from './log-tail.ts'
+import { readTail } from './log-tail.ts'
+import { MARKER_BYTES_MAX, type MarkedLog } from './marker-check.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import { NotSent } from './request-lane.ts'
 import type { StoredFacts } from './stored-facts.ts'
@@ -284,25 +285,26 @@ export class LogCursor {
       }
       throw refusalOf(error, this.#end, MARKER_REMEDIES)
     }
-    await this.#tracked(this.#options.requests.writeMarkers(target, markers, permit).catch(failed))
-    await this.confirmMarkers(markers.count, { gapEnd, isReplicated: markers.count === 1 })
+    const sent = this.#options.requests.writeMarkers(target, { ...markers, offset: this.#end }, permit)
+    const seen = await this.#tracked(sent.catch(failed))
+    await this.confirmMarkers(markers.count, { gapEnd, isReplicated: markers.count === 1, seen })
   }
 
   /**
    * Moves the position over `count` markers. If the log shows anything else, it gives up the position. `isReplicated`
-   * is true if a response has proved that the markers are below the HW.
+   * is true if a response has proved that the markers are below the HW. `seen` was read after they were appended.
    */
   async confirmMarkers(
     count: number,
-    { gapEnd, isReplicated }: { gapEnd: number; isReplicated: boolean },
+    { gapEnd, isReplicated, seen }: { gapEnd: number; isReplicated: boolean; seen?: MarkedLog },
   ): Promise<void> {
     const target = this.#located()
     const offset = this.#end
     this.forgetPosition()
     this.#unconfirmedEpoch = target.leaderEpoch
     const [logEnd, bytes] = await Promise.all([
-      this.log.logEnd(target),
-      isReplicated ? undefined : this.log.read(target, { offset, maxBytes: count * MARKER_BYTES_MAX }),
+      seen?.logEnd ?? this.log.logEnd(target),
+      isReplicated ? undefined : (seen?.bytes ?? this.log.read(target, { offset, maxBytes: count * MARKER_BYTES_MAX })),
     ])
     // The next owner may have continued the log.
     this.permit()

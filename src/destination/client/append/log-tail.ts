@@ -4,6 +4,7 @@
  */
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { MARKER_BYTES_MAX } from './marker-check.ts'
 import { BATCHES_IN_FLIGHT_MAX, MARKERS_MAX } from './write-requests.ts'
 
 export interface LogTail {
@@ -22,9 +23,6 @@ export interface TailRange {
   readonly producerId: bigint | undefined
   readonly read: (range: { offset: number; maxBytes: number }) => Promise<Buffer>
 }
-
-/** A marker takes 78 bytes. */
-export const MARKER_BYTES_MAX = 128
 
 export async function readTail({ floor, logEndOffset, producerId, read }: TailRange): Promise<LogTail> {
   let fromOffset = logEndOffset

@@ -35,6 +35,21 @@ test('records keep their offsets, and markers take the others', async () => {
   assert.deepEqual(fixture.retries, [])
 })
 
+test('a gap takes one round trip, which includes the check of the log', async () => {
+  const { fixture, node, kafka } = await mirrored('r-r')
+  const before = kafka.requests.length
+  let sentTogether: string[] = []
+  kafka.faultOf = api => {
+    if (api === 'WriteTxnMarkers') sentTogether = kafka.requests.slice(before)
+    return undefined
+  }
+  fixture.produce('---r')
+  await fixture.caughtUp(node)
+  assert.deepEqual(sentTogether, ['WriteTxnMarkers', 'ListOffsets', 'Fetch'])
+  assert.deepEqual(kafka.requests.slice(before), [...sentTogether, 'Produce'])
+  fixture.assertExact()
+})
+
 test('partitions share their Produce requests', async () => {
   const fixture = new MirrorFixture({ partitions: 40 })
   const node = fixture.assign()

@@ -6,6 +6,7 @@ import { ErrorCode } from '../../../protocol/errors.ts'
 import { ProduceApi } from '../../../protocol/messages/00-produce.ts'
 import { DeleteRecordsApi } from '../../../protocol/messages/21-delete-records.ts'
 import { WriteTxnMarkersApi } from '../../../protocol/messages/27-write-txn-markers.ts'
+import { type MarkedLog, readMarked } from './marker-check.ts'
 import { type LaneApi, RequestLane } from './request-lane.ts'
 import type { Route, WriterClient } from './writer-ports.ts'
 
@@ -78,7 +79,7 @@ const produce = (timeoutMs: number): LaneApi<Write<{ bytes: Buffer }>, Produced>
 })
 
 /** The response has one error code for all markers of a partition, so success does not prove that all were appended. */
-const writeMarkers: LaneApi<Write<Markers>, void> = {
+const writeMarkers: LaneApi<Write<Markers & { offset: number }>, MarkedLog> = {
   keyOf,
   sizeOf: ({ count }) => count,
   sizeMax: 5 * MARKERS_MAX,
@@ -91,9 +92,15 @@ const writeMarkers: LaneApi<Write<Markers>, void> = {
       const marker = { producerId, producerEpoch, coordinatorEpoch: 0, transactionResult: false, topics }
       return new Array<typeof marker>(count).fill(marker)
     })
-    const { response } = await connection.send(WriteTxnMarkersApi, { markers }, { version: MARKERS_VERSION })
+    const [{ response }, logOf] = await Promise.all([
+      connection.send(WriteTxnMarkersApi, { markers }, { version: MARKERS_VERSION }),
+      readMarked(connection, items),
+    ])
     const entries = entriesOf(response.markers.flatMap(({ topics }) => topics))
-    return item => void checked(`WriteTxnMarkers for ${keyOf(item)}`, entries.get(keyOf(item)))
+    return item => {
+      checked(`WriteTxnMarkers for ${keyOf(item)}`, entries.get(keyOf(item)))
+      return logOf(item)
+    }
   },
 }
 
@@ -139,7 +146,8 @@ export class WriteRequests {
     return this.#produce(target.leader, lane).call({ target, bytes: batch.bytes }, permit)
   }
 
-  writeMarkers(target: Target, markers: Markers, permit: () => void): Promise<void> {
+  /** `offset` is where the first marker must land. */
+  writeMarkers(target: Target, markers: Markers & { offset: number }, permit: () => void): Promise<MarkedLog> {
     return this.#markers(target.leader).call({ target, ...markers }, permit)
   }
 
