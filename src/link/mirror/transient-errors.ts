@@ -5,6 +5,7 @@
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
+import { WakeLoop } from '../../core/wake-loop.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -43,7 +44,7 @@ export class TransientErrors {
   readonly #since: Map<string, Since>
   /** What is recorded differs from `#since`. */
   #dirty = false
-  #storing: Promise<void> | undefined
+  readonly #storing = new WakeLoop(() => this.#write())
 
   constructor(id: MirrorId, options: TransientErrorsOptions) {
     this.#id = id
@@ -117,10 +118,7 @@ export class TransientErrors {
   /** Stores the current errors. A failed write is repeated after the next change or response. */
   async #store(): Promise<void> {
     this.#dirty = true
-    this.#storing ??= this.#write().finally(() => {
-      this.#storing = undefined
-    })
-    await this.#storing
+    await this.#storing.wake()
   }
 
   async #write(): Promise<void> {

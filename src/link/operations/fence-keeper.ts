@@ -8,6 +8,7 @@ import type { Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { scanPeriodMs } from '../../core/scan-period.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { WakeLoop } from '../../core/wake-loop.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { IncidentKind } from '../mirror/partition/partition-metrics.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
@@ -37,7 +38,7 @@ export class FenceKeeper {
   readonly #context: Context
   /** Topics that wait for a check. */
   #disturbed = new Set<Uuid>()
-  #running: Promise<void> | undefined
+  readonly #restoring = new WakeLoop(() => this.#restoreAll())
   #timer: Timer | undefined
   #unsubscribe: (() => void) | undefined
   #stopped = true
@@ -60,7 +61,7 @@ export class FenceKeeper {
     this.#stopped = true
     this.#unsubscribe?.()
     this.#timer?.cancel()
-    await this.#running
+    await this.#restoring.idle()
   }
 
   #checkAll(): void {
@@ -73,9 +74,7 @@ export class FenceKeeper {
   #check(topicIds: Iterable<Uuid>): void {
     for (const topicId of topicIds) this.#disturbed.add(topicId)
     if (this.#stopped || this.#disturbed.size === 0) return
-    this.#running ??= this.#restoreAll().finally(() => {
-      this.#running = undefined
-    })
+    void this.#restoring.wake()
   }
 
   async #restoreAll(): Promise<void> {

@@ -164,3 +164,15 @@ test('a state topic that cannot be opened and a missing coordinator are faults',
   deepEqual(coordinatorship.fault, 'there is no link coordinator: it has no leader')
   await coordinatorship.stop()
 })
+
+test('a term is taken over however soon after the previous change it is offered', async () => {
+  for (let microtasks = 0; microtasks < 10; microtasks++) {
+    const { coordinatorship, change } = fixture()
+    await coordinatorship.start()
+    void change(undefined)
+    for (let count = 0; count < microtasks; count++) await Promise.resolve()
+    await change(2)
+    equal(coordinatorship.isHeld, true, `after ${microtasks} microtasks`)
+    await coordinatorship.stop()
+  }
+})

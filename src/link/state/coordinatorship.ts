@@ -7,6 +7,7 @@ import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
+import { WakeLoop } from '../../core/wake-loop.ts'
 import type { StateLog, StateRecord } from '../ports/index.ts'
 import type { StateJournal } from './state-journal.ts'
 
@@ -31,14 +32,13 @@ export class Coordinatorship {
   readonly #options: CoordinatorshipOptions
   readonly #stopping = new AbortController()
   readonly #backoff: Backoff
+  readonly #attempts = new WakeLoop(() => this.#tryUntilSettled())
   #isReplayed = false
   /** The term in which this node coordinates, or undefined. Without a `StateLeadership`, the only term is 0. */
   #term: number | undefined
   #sinceMs = 0
   #loggedMissingKey: string | undefined
   #lastError: string | undefined
-  #running: Promise<void> | undefined
-  #again = false
   #unsubscribe: (() => void) | undefined
 
   constructor(options: CoordinatorshipOptions) {
@@ -76,7 +76,7 @@ export class Coordinatorship {
   /** Resolves after the first attempt to replay and take over. A failed attempt is retried in the background. */
   async start(): Promise<void> {
     this.#unsubscribe = this.#options.stateLog.leadership?.onChanged(() => this.#changed())
-    if (!(await this.#attempt())) this.#tryInBackground()
+    if (!(await this.#attempt())) void this.#attempts.wake()
   }
 
   /**
@@ -96,7 +96,7 @@ export class Coordinatorship {
     this.#stopping.abort()
     this.#unsubscribe?.()
     this.#term = undefined
-    await this.#running
+    await this.#attempts.idle()
   }
 
   /** The leader epoch in which this node leads the state topic. Always 0 if the cluster has no other nodes. */
@@ -111,24 +111,12 @@ export class Coordinatorship {
       this.#options.logger.warn('this node is no longer the link coordinator')
       this.#options.ended()
     }
-    this.#tryInBackground()
-  }
-
-  #tryInBackground(): void {
-    this.#again = true
-    this.#running ??= this.#tryUntilSettled().finally(() => {
-      this.#running = undefined
-    })
+    void this.#attempts.wake()
   }
 
   async #tryUntilSettled(): Promise<void> {
     const { signal } = this.#stopping
-    while (this.#again && !signal.aborted) {
-      this.#again = false
-      if (await this.#attempt()) continue
-      this.#again = true
-      await sleep(this.#options.clock, this.#backoff.nextMs(), signal)
-    }
+    while (!signal.aborted && !(await this.#attempt())) await sleep(this.#options.clock, this.#backoff.nextMs(), signal)
   }
 
   /** Offers the role to a node that may have the missing key. Without such a node, this one coordinates regardless. */

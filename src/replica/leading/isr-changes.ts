@@ -7,6 +7,7 @@ import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { type Random, systemRandom } from '../../core/random.ts'
+import { WakeLoop } from '../../core/wake-loop.ts'
 import type { Controller, IsrChange } from '../../metadata/controller-port.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import type { IsrHolder, IsrProposal } from './isr-proposal.ts'
@@ -43,7 +44,7 @@ export class IsrChanges {
   readonly #logger: Logger
   readonly #waiting = new Set<IsrHolder>()
   readonly #closing = new AbortController()
-  #running: Promise<void> | undefined
+  readonly #sending = new WakeLoop(() => this.#run())
 
   constructor(options: IsrChangesOptions) {
     this.#options = options
@@ -54,9 +55,7 @@ export class IsrChanges {
   add(partition: IsrHolder): void {
     if (this.#closing.signal.aborted) return
     this.#waiting.add(partition)
-    this.#running ??= this.#run().finally(() => {
-      this.#running = undefined
-    })
+    void this.#sending.wake()
   }
 
   /** Stops sending, without waiting for a request in flight. */
