@@ -26,6 +26,7 @@ export class LinkTunnel {
 
   /** The worse of the tunnel's health and the probe's. */
   worseOf(probed: LinkHealth): LinkHealth {
+    if (probed.state === 'FAILED' && this.#health.state !== 'FAILED') return probed
     return this.#health.state === 'ACTIVE' && probed.failure !== undefined ? probed : this.#health
   }
 
