@@ -107,6 +107,7 @@ export class Engine implements api.LinkEngine {
       tailExports,
       incidents: new IncidentCounts(),
       chains: new KnownChains(),
+      heldTopicIds: new Set(),
       logger: logger.child({ component: 'link' }),
       operations: new KeyedQueues(),
       createDiscovered: (linkId, discovered, signal) =>

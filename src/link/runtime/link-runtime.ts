@@ -284,6 +284,7 @@ export class LinkRuntime {
 
   #shouldFetch(record: MirrorRecord): boolean {
     if (record.stopping !== undefined || record.held || this.#withheld.has(record.mirrorTopic)) return false
+    if (this.#parts.heldTopicIds.has(record.topicId)) return false
     if (this.#configs.must('cluster.link.paused')) return false
     // The bootstrap servers belong to a different cluster. Fetching would append its records to the mirror.
     if (this.health.failure === 'cluster-id') return false

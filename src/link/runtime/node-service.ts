@@ -8,7 +8,7 @@ import type { FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../ap
 import type { StateLog } from '../ports/index.ts'
 import type { OperationContext } from './operation-context.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'reconcile'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'reconcile' | 'heldTopicIds'>
 
 export interface NodeServiceOptions {
   readonly context: Context
@@ -17,7 +17,6 @@ export interface NodeServiceOptions {
 
 interface Held {
   readonly holdId: string
-  readonly release: () => void
   readonly timer: Timer
 }
 
@@ -26,6 +25,8 @@ export class NodeService implements NodeEngine {
   readonly #options: NodeServiceOptions
   readonly #held = new Map<Uuid, Held>()
   readonly #unsubscribe: (() => void) | undefined
+  /** How often all holds were ended. A hold that is in flight at that moment must not take effect. */
+  #generation = 0
 
   constructor(options: NodeServiceOptions) {
     this.#options = options
@@ -57,14 +58,20 @@ export class NodeService implements NodeEngine {
     { id, leaseMs }: FetchingHold,
   ): Promise<readonly PartitionReport[]> {
     const { context, leadership } = this.#options
+    const generation = this.#generation
+    const assertSameCoordinator = () => {
+      if (generation !== this.#generation)
+        throw new Error(`the link coordinator changed, or this node stopped, before '${mirror.mirrorTopic}' was held`)
+    }
     await leadership?.reached(position)
-    const runtime = context.runtime(mirror.linkId)
-    if (!runtime) return []
-    const before = this.#held.get(mirror.topicId)
-    before?.timer.cancel()
-    const release = before?.release ?? (await runtime.holdFetching(mirror.mirrorTopic))
+    assertSameCoordinator()
+    this.#held.get(mirror.topicId)?.timer.cancel()
     const timer = context.clock.after(leaseMs, () => this.#release(mirror.topicId, id))
-    this.#held.set(mirror.topicId, { holdId: id, release, timer })
+    this.#held.set(mirror.topicId, { holdId: id, timer })
+    // The hold belongs to the node, so that it also binds a link that starts or restarts later.
+    context.heldTopicIds.add(mirror.topicId)
+    await context.runtime(mirror.linkId)?.stopFetching(mirror.mirrorTopic)
+    assertSameCoordinator()
     return this.#reportsOf(mirror)
   }
 
@@ -89,10 +96,12 @@ export class NodeService implements NodeEngine {
     if (held?.holdId !== holdId) return
     held.timer.cancel()
     this.#held.delete(topicId)
-    held.release()
+    this.#options.context.heldTopicIds.delete(topicId)
+    void this.#options.context.reconcile()
   }
 
   #releaseAll(): void {
+    this.#generation++
     for (const [topicId, { holdId }] of this.#held) this.#release(topicId, holdId)
   }
 

@@ -43,6 +43,8 @@ export interface EngineParts {
   readonly adoptPeerId: (linkId: Uuid, peerId: Uuid) => Promise<boolean>
   /** The other nodes of this cluster, each of which mirrors the partitions that it leads. */
   readonly nodes: OtherNodes
+  /** The mirror topics that this node must not fetch, because a coordinator on another node holds them. */
+  readonly heldTopicIds: Set<Uuid>
   /** True if this node is the link coordinator. Other nodes only mirror the partitions that they lead. */
   readonly coordinates: () => boolean
   /** How long a reverse waits for transactions that are open in the topic. */

@@ -231,6 +231,38 @@ test('a hold ends when it is released by its own name, when its time is over, an
   await nodes.stop()
 })
 
+test('a hold covers a link that the node has not started yet', async () => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  nodes.behind.add(2)
+  await nodes.engines[1].createLink(linkRequest('west'), { validateOnly: false, validateLink: true })
+  nodes.source.addTopic('orders', 2)
+  await nodes.engines[1].createMirror('west', mirrorRequest('orders'))
+  await nodes.engines[2].nodeService.holdFetching(mirrorOf(nodes), 0, { id: 'a', leaseMs: 60_000 })
+  nodes.catchUp(2)
+  append(nodes, 0)
+  await nodes.mirrorAll()
+  deepEqual(ends(nodes), [2, 0])
+  await nodes.engines[2].nodeService.releaseFetching(mirrorOf(nodes), 'a')
+  await nodes.mirrorAll()
+  deepEqual(ends(nodes), [2, 2])
+  await nodes.stop()
+})
+
+test('a hold that is in flight when the coordinator changes fails, and leaves the node fetching', async () => {
+  for (const microtasks of [0, 1, 2]) {
+    const nodes = await mirroring()
+    const hold = nodes.engines[2].nodeService.holdFetching(mirrorOf(nodes), 0, { id: 'a', leaseMs: 60_000 })
+    for (let count = 0; count < microtasks; count++) await Promise.resolve()
+    nodes.changeCoordinator()
+    await rejects(hold, /the link coordinator changed/)
+    append(nodes, 3)
+    await nodes.mirrorAll()
+    deepEqual(ends(nodes), [5, 5])
+    await nodes.stop()
+  }
+})
+
 test('a pause answers when the other node has stopped; a resume lets both go on', async () => {
   const nodes = await mirroring()
   const [paused] = await alter(nodes, 'pause')
