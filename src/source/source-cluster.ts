@@ -14,6 +14,7 @@ import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
 import type {
   ClusterAcls,
+  DescribedTransactions,
   EpochEnd,
   SecretBox,
   SourceAdmin,
@@ -28,7 +29,6 @@ import type {
   SourceSurvey,
   SourceTopic,
   SourceTopicConfig,
-  SourceTransaction,
 } from '../link/ports/index.ts'
 import { FrameBuffers } from '../network/frame-buffers.ts'
 import { committedBatches } from '../protocol/batches/committed-batches.ts'
@@ -185,7 +185,7 @@ class KafkaSourceCluster implements SourceCluster {
     return this.#bounded.run(stop => this.#groups.shareOffsets(groupIds, stop), signal)
   }
 
-  openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<SourceTransaction[]> {
+  openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions> {
     return this.#bounded.run(async stop => {
       const described = await this.#client.describeTopic(topic, stop)
       return await this.#transactions.open(described, partitions, stop)

@@ -7,7 +7,9 @@ import { ErrorCode } from '../protocol/errors.ts'
 import { SourceTransactions } from './source-transactions.ts'
 
 /** Takes one outcome per partition: an error code, a failed request, or no leader. Broker N leads partition N. */
-async function partitionsWithTransactions(...outcomes: (number | SourceError | 'offline')[]): Promise<number[]> {
+async function partitionsWithTransactions(
+  ...outcomes: (number | SourceError | 'offline')[]
+): Promise<[number[], string | undefined]> {
   const to = async (partitionIndex: number) => ({
     send: async () => {
       const errorCode = outcomes[partitionIndex]
@@ -24,7 +26,7 @@ async function partitionsWithTransactions(...outcomes: (number | SourceError | '
   }))
   const transactions = new SourceTransactions({ brokers: [] }, { to } as unknown as Connections)
   const found = await transactions.open({ name: 'orders', partitions } as unknown as SourceTopic, [...outcomes.keys()])
-  return found.map(({ partition }) => partition)
+  return [found.transactions.map(({ partition }) => partition), found.error?.failure]
 }
 
 test('a transient failure rejects if no partition was described', async () => {
@@ -34,10 +36,14 @@ test('a transient failure rejects if no partition was described', async () => {
 })
 
 test('a failed leader does not hide the transactions of other partitions', async () => {
-  deepEqual(await partitionsWithTransactions(new SourceError('tcp', 'connection lost'), ErrorCode.NONE), [1])
+  deepEqual(await partitionsWithTransactions(new SourceError('tcp', 'connection lost'), ErrorCode.NONE), [[1], 'tcp'])
+  deepEqual(await partitionsWithTransactions(ErrorCode.NONE), [[0], undefined])
 })
 
-test('a source that lacks or denies DescribeProducers reports no transactions', async () => {
-  deepEqual(await partitionsWithTransactions(new SourceError('unsupported-version', 'no DescribeProducers')), [])
-  deepEqual(await partitionsWithTransactions(ErrorCode.TOPIC_AUTHORIZATION_FAILED), [])
+test('a source that lacks or denies DescribeProducers leaves the transactions unknown', async () => {
+  deepEqual(await partitionsWithTransactions(new SourceError('unsupported-version', 'no DescribeProducers')), [
+    [],
+    'unsupported-version',
+  ])
+  deepEqual(await partitionsWithTransactions(ErrorCode.TOPIC_AUTHORIZATION_FAILED), [[], 'authorization'])
 })

@@ -6,7 +6,7 @@ import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { type Connections, perBroker } from '../client/shared-requests.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
 import { partitionOf } from '../client/topic-directory.ts'
-import type { SourceFailure, SourceTopic, SourceTransaction } from '../link/ports/index.ts'
+import type { DescribedTransactions, SourceFailure, SourceTopic, SourceTransaction } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 
 const permanentFailures: ReadonlySet<SourceFailure> = new Set(['unsupported-version', 'authorization', 'protocol'])
@@ -22,16 +22,15 @@ export class SourceTransactions {
     this.#listTransactions = perBroker(connections, listTransactions)
   }
 
-  /** Omits what the source does not support or permit. */
-  async open(topic: SourceTopic, partitions: readonly number[], signal?: AbortSignal): Promise<SourceTransaction[]> {
+  /** Rejects if a transient failure leaves every partition undescribed. */
+  async open(topic: SourceTopic, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions> {
     const results = await Promise.allSettled(partitions.map(partition => this.#openIn(topic, partition, signal)))
-    // An empty result lets a mirror abort its open transactions, so a transient failure must not look like one.
     const failures = results.flatMap(result => (result.status === 'rejected' ? sourceErrorOf(result.reason) : []))
     if (failures.length === partitions.length) {
       signal?.throwIfAborted()
       for (const error of failures) if (!permanentFailures.has(error.failure)) throw error
     }
-    return fulfilled(results)
+    return { transactions: fulfilled(results), error: failures[0] }
   }
 
   async #openIn(topic: SourceTopic, partition: number, signal?: AbortSignal): Promise<SourceTransaction[]> {

@@ -65,6 +65,8 @@ export class FakeSource implements SourceClusterFactory {
   requestFailure: { readonly failure: SourceFailure; readonly message: string } | undefined
   /** Set: a broker that the source advertises cannot be reached. */
   unreachable: { readonly failure: SourceFailure; readonly message: string } | undefined
+  /** Set: DescribeProducers fails with it for every partition. */
+  producersError: SourceError | undefined
   missingApis: readonly string[] = []
   /** Bytes per second that the last connection was told to keep to. */
   rateLimit: number | undefined
@@ -186,13 +188,15 @@ export class FakeSource implements SourceClusterFactory {
       },
       openTransactions: async (topic, partitions) => {
         this.#beforeRequest()
-        return partitions.flatMap(partition => {
+        if (this.producersError) return { transactions: [], error: this.producersError }
+        const transactions = partitions.flatMap(partition => {
           const found = this.topics.get(topic)?.partitions[partition]
           if (found?.openSince === undefined) return []
           const { openSince: startOffset, transactionalId, transaction } = found
           const lastWriteMs = this.#clock.nowMs()
           return [{ partition, producerId: 9n, startOffset, transactionalId, lastWriteMs, ...transaction }]
         })
+        return { transactions }
       },
       describeAcls: async () => {
         this.#beforeRequest()

@@ -7,7 +7,7 @@ import type { EpochEnd, SourceFetcher } from './fetch-sink.ts'
 import type { SourceGroups } from './group-ports.ts'
 import type { SourceConnectionSettings } from './source-settings.ts'
 import type { SourceProbe, SourceSurvey } from './source-survey.ts'
-import type { SourceTransaction } from './transaction-ports.ts'
+import type { DescribedTransactions } from './transaction-ports.ts'
 import type { Tunnels } from './tunnel-ports.ts'
 
 export interface SourceClusterFacts {
@@ -97,12 +97,8 @@ export interface SourceCluster extends SourceGroups {
     partition: number,
     query: { readonly epoch: number; readonly signal?: AbortSignal | undefined },
   ): Promise<EpochEnd>
-  /** The open transactions in these partitions. Empty if the source does not support or permit the request. */
-  openTransactions(
-    topic: string,
-    partitions: readonly number[],
-    signal?: AbortSignal,
-  ): Promise<readonly SourceTransaction[]>
+  /** The open transactions in these partitions. A source may not support or permit the request. */
+  openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions>
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>
   readonly fetcher: SourceFetcher
   readonly admin: SourceAdmin

@@ -1,4 +1,5 @@
 /** Open transactions in a mirror's log and in a source partition. */
+import type { SourceError } from '../../core/source-error.ts'
 
 export interface OpenTransaction {
   readonly producerId: bigint
@@ -19,6 +20,12 @@ export interface SourceTransaction {
   readonly lastWriteMs?: number | undefined
   /** The coordinator's state for the producer, such as Ongoing. Undefined if it is not reported. */
   readonly state?: string | undefined
+}
+
+export interface DescribedTransactions {
+  readonly transactions: readonly SourceTransaction[]
+  /** Set if a partition could not be described. Its transactions are then unknown. */
+  readonly error?: SourceError | undefined
 }
 
 /** The result of a request to abort transactions. */

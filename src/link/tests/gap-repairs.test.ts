@@ -2,6 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { by, data, marker, paused, replicaWith } from '../fakes/compacted-mirror.ts'
+import { SourceError } from '../ports/index.ts'
 
 const independent = { 'topic.config.sync.include': 'delete.retention.ms' }
 
@@ -155,6 +156,40 @@ test('a transaction that is still open at the source survives the deletion of it
   await fixture.mirrorAll()
   equal(contents(), '0:a=1 5:b=1')
 })
+
+test('a transaction is not aborted while the source refuses to say whether it is still open', async t => {
+  const { fixture, source, resume, contents } = await paused(t, [data(0, 'a=1', by(9))], { link: independent })
+  source.openSince = 0
+  fixture.source.producersError = new SourceError('authorization', 'TOPIC_AUTHORIZATION_FAILED')
+  await resume([data(5, 'b=1')], 5)
+  await fixture.mirrorAll()
+  equal(contents(), '0:a=1')
+  match(fixture.engine.describeMirror('west', 'orders').lags[0]?.reason ?? '', /TOPIC_AUTHORIZATION_FAILED/)
+  fixture.source.producersError = undefined
+  await fixture.clock.advance(10_000)
+  await fixture.mirrorAll()
+  equal(contents(), '0:a=1 5:b=1')
+})
+
+for (const [name, failure, openSince] of [
+  ['the last stable offset replaces a refused DescribeProducers', 'authorization', undefined],
+  [
+    'without DescribeProducers, a transaction whose records are deleted has an unknown outcome',
+    'unsupported-version',
+    0,
+  ],
+] as const)
+  test(name, async t => {
+    const { fixture, source, resume, contents, incidents } = await paused(t, [data(0, 'a=1', by(9))], {
+      link: independent,
+    })
+    source.openSince = openSince
+    fixture.source.producersError = new SourceError(failure, 'no producers')
+    await resume([data(5, 'b=1')], 5)
+    await fixture.mirrorAll()
+    equal(contents(), '0:a=1 1:abort(9) 5:b=1')
+    match(incidents(), /outcome is unknown.*producer 9/)
+  })
 
 test('a tombstone that expires between the audit and its fetch is restored', async t => {
   const { fixture, source, resume, contents } = await paused(t, [data(0, 'a=1')])

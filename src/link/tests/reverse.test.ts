@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import type { PeerCluster } from '../fakes/peer-clusters.ts'
 import { mirroredPeers, openTransaction, responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
+import { SourceError } from '../ports/index.ts'
 import { decodeStateRecord } from '../state/records/record-codec.ts'
 
 const truncation = { failure: 'tcp', message: 'connection refused' } as const
@@ -97,6 +98,14 @@ test('from the moment at which the source looks for the last time, not even mark
   deepEqual(states(fixture), ['STOPPED', 'ACTIVE'])
   deepEqual(seen.slice(-2), [false, false])
   deepEqual(east.contents('orders'), west.contents('orders'))
+  await fixture.stop()
+})
+
+test('a dry run of a reverse warns if it cannot count the open transactions', async () => {
+  const fixture = await mirroredPeers()
+  fixture.east.asSource.producersError = new SourceError('authorization', 'denied')
+  const [row] = await runAction(fixture.west, 'reverse-and-start-mirror', { validateOnly: true })
+  match(row?.warnings?.join() ?? '', /open transactions at the source is unknown \(denied\)/)
   await fixture.stop()
 })
 

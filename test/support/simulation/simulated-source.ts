@@ -100,7 +100,7 @@ class SimulatedSourceCluster implements SourceCluster {
   }
 
   async openTransactions() {
-    return []
+    return { transactions: [] }
   }
 
   get admin(): never {

@@ -67,10 +67,23 @@ async function endedAtSource(scan: LogScan): Promise<readonly OpenTransaction[]>
   const { copies, sourceStart, mirrorEnd, openTransactions: open } = scan
   const { source, sourceTopic, partition, signal } = copies
   if (open.every(({ firstOffset }) => firstOffset >= sourceStart)) return open
-  const ongoing = await source.openTransactions(sourceTopic, [partition], signal)
+  const { transactions: ongoing, error } = await source.openTransactions(sourceTopic, [partition], signal)
+  // An abort cannot be undone, so a refused request is retried. A source that lacks the API will never report the
+  // outcome, and the incident says that it is unknown.
+  if (error && error.failure !== 'unsupported-version' && !(await haveAllEnded(scan))) throw error
   return open.filter(
     one => !ongoing.some(other => other.producerId === one.producerId && other.startOffset < mirrorEnd),
   )
+}
+
+/** An open transaction holds the last stable offset at its first offset or the log start, whichever is higher. */
+async function haveAllEnded({ copies, openTransactions }: LogScan): Promise<boolean> {
+  const { source, sourceTopic, partition, signal } = copies
+  const offsetOf = async (spec: 'latest' | 'earliest') =>
+    (await source.listOffsets(sourceTopic, [partition], { spec, isolation: 'read_committed', signal })).get(partition)
+  const lastStable = (await offsetOf('latest')) ?? -1
+  const logStart = (await offsetOf('earliest')) ?? lastStable
+  return openTransactions.every(({ firstOffset }) => lastStable > Math.max(firstOffset, logStart))
 }
 
 /** The transactions of which the source has none of the mirrored batches. */

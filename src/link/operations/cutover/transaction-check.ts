@@ -60,7 +60,7 @@ async function openTransactions(
   const ends = await source.listOffsets(sourceTopic, all, { spec: 'latest', isolation: 'read_uncommitted', signal })
   const stable = await source.listOffsets(sourceTopic, all, { spec: 'latest', isolation: 'read_committed', signal })
   const open = all.filter(partition => (stable.get(partition) ?? 0) < (ends.get(partition) ?? 0))
-  const described = open.length > 0 ? await source.openTransactions(sourceTopic, open, signal) : []
+  const described = open.length > 0 ? (await source.openTransactions(sourceTopic, open, signal)).transactions : []
   return open.map(partition => {
     const startOffset = stable.get(partition) ?? 0
     return (

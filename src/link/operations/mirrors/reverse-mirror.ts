@@ -4,6 +4,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
 import type { Phases } from '../../../core/phases.ts'
 import { linkError } from '../../api/errors.ts'
 import type { SourceCluster } from '../../ports/index.ts'
@@ -179,15 +180,18 @@ async function assertSourceTakesPart(
 
 async function previewOf(context: Context, record: MirrorRecord, source: SourceCluster): Promise<ActionResult> {
   const { logs, waiting, warnings } = await checkMirror(context, record, { source })
-  const open = await source.openTransactions(record.sourceTopic, [...record.startOffsets.keys()]).catch(() => [])
+  const { transactions, error } = await source
+    .openTransactions(record.sourceTopic, [...record.startOffsets.keys()])
+    .catch((error: unknown) => ({ transactions: [], error }))
   const seconds = context.reverseTransactionWaitMs / 1000
-  const producers = new Set(open.map(({ producerId }) => producerId)).size
-  const ofOpen =
-    `${producers} transaction(s) are open at the source. ` +
-    `The source waits for them up to its own timeout (${seconds} s in this cluster), then aborts them.`
+  const producers = new Set(transactions.map(({ producerId }) => producerId)).size
+  const count = error
+    ? `The number of open transactions at the source is unknown (${messageOf(error)}).`
+    : `${producers} transaction(s) are open at the source.`
+  const ofOpen = `${count} The source waits for them up to its own timeout (${seconds} s in this cluster), then aborts them.`
   return {
     partitions: waitingPartitions({ logs, waiting }),
     openTransactions: producers,
-    warnings: producers === 0 ? warnings : [...warnings, ofOpen],
+    warnings: producers === 0 && !error ? warnings : [...warnings, ofOpen],
   }
 }

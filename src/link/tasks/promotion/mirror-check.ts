@@ -74,8 +74,8 @@ async function whoseTransactions(
 ): Promise<ReadonlyMap<number, string>> {
   if (partitions.length === 0) return new Map()
   try {
-    const found = await source.openTransactions(topic, partitions, signal)
-    const oldestLast = found.toSorted((a, b) => b.startOffset - a.startOffset)
+    const { transactions } = await source.openTransactions(topic, partitions, signal)
+    const oldestLast = transactions.toSorted((a, b) => b.startOffset - a.startOffset)
     return new Map(oldestLast.map(transaction => [transaction.partition, whose(transaction)]))
   } catch {
     return new Map()
