@@ -13,8 +13,9 @@ import { AlterPartitionReassignmentsApi } from '../../../src/protocol/messages/4
 import type { ClientSecurity } from '../../support/clients/client-record.ts'
 import { javaProperties } from '../../support/clients/client-security.ts'
 import { withBroker } from '../../support/clients/direct.ts'
+import { startJoinedSite } from '../../support/degraded/joined-site.ts'
 import { assertSameRecords, type Cell, createMirror, write } from '../../support/degraded/operations.ts'
-import { LINK, NODE_IDS, type NodeId, type Site, startSite } from '../../support/degraded/site.ts'
+import { LINK, NODE_IDS, type NodeId, type Site } from '../../support/degraded/site.ts'
 import { eventually } from '../../support/eventually.ts'
 import { writeProperties } from '../../support/properties-file.ts'
 import { skipWithout } from '../../support/requirements.ts'
@@ -78,7 +79,7 @@ async function failOverAt(id: NodeId, topic: string): Promise<void> {
 
 before(async () => {
   if (skip !== false) return
-  site = await startSite()
+  site = await startJoinedSite()
   await Promise.all(MIRRORS.map(topic => createMirror(cellOf(topic))))
   await allPartitions([...OWN_TOPICS, ...MIRRORS], ({ isr, leader }) => isr.length === 5 && isLockstepId(leader))
   // The second case reassigns by hand while the nodes are down.

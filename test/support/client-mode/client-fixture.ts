@@ -18,7 +18,7 @@ import { writeSecretKey } from '../security/secret-key-file.ts'
 import { allow, CLUSTER } from '../security/secured-cluster.ts'
 
 /** The table in docs/client-mode.md. */
-const NODE_PERMISSIONS = [
+export const NODE_PERMISSIONS = [
   ...allow('lockstep', CLUSTER, 'ALTER'),
   ...allow('lockstep', ['TOPIC', '*'], 'CREATE', 'READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'),
   ...allow('lockstep', ['GROUP', '*'], 'READ'),
@@ -26,7 +26,7 @@ const NODE_PERMISSIONS = [
 ]
 
 /** A wildcard grant, which the write fence has to override. */
-const APPLICATION_PERMISSIONS = allow('app', ['TOPIC', '*'], 'READ', 'WRITE')
+export const APPLICATION_PERMISSIONS = allow('app', ['TOPIC', '*'], 'READ', 'WRITE')
 
 const OUTPUT_CHARS = 8000
 
@@ -93,19 +93,7 @@ async function start(opened: Opened, options: ClientFixtureOptions): Promise<Cli
   await grant(cluster, here, [...NODE_PERMISSIONS, ...applicationPermissions])
 
   const secretKeyFile = await writeSecretKey(opened)
-  const propertiesOf: ClientFixture['propertiesOf'] = user => {
-    const client = {
-      'bootstrap.servers': cluster.bootstrap,
-      // A node that takes over waits this long for the requests of a killed one.
-      'request.timeout.ms': '8000',
-      ...javaProperties(authOf(user)),
-    }
-    return {
-      ...Object.fromEntries(Object.entries(client).map(([name, value]) => [`destination.${name}`, value])),
-      'lockstep.secret.key.file': secretKeyFile,
-      'lockstep.client.session.timeout.ms': '6000',
-    }
-  }
+  const propertiesOf: ClientFixture['propertiesOf'] = user => clientNodeProperties(cluster, user, secretKeyFile)
   const nodes: LockstepNode[] = []
   return {
     source,
@@ -142,6 +130,24 @@ export const diagnosing =
       throw new Error(`${error instanceof Error ? error.stack : error}\n${await fixture.diagnosis()}`)
     }
   }
+
+export function clientNodeProperties(
+  { bootstrap }: KafkaCluster,
+  user: 'lockstep' | 'peer',
+  secretKeyFile: string,
+): Record<string, string> {
+  const client = {
+    'bootstrap.servers': bootstrap,
+    // A node that takes over waits this long for the requests of a killed one.
+    'request.timeout.ms': '8000',
+    ...javaProperties(authOf(user)),
+  }
+  return {
+    ...Object.fromEntries(Object.entries(client).map(([name, value]) => [`destination.${name}`, value])),
+    'lockstep.secret.key.file': secretKeyFile,
+    'lockstep.client.session.timeout.ms': '6000',
+  }
+}
 
 async function diagnose(cluster: KafkaCluster, nodes: readonly LockstepNode[]): Promise<string> {
   const running = nodes.find(({ pid }) => pid !== undefined)

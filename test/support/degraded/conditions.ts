@@ -1,14 +1,6 @@
-/** The columns of the matrix: what can be wrong with a site, what it may block, and the words that name it. */
-import type { Random } from '../../../src/core/random.ts'
-import { pick } from '../scenarios/chance.ts'
+/** What can be wrong with a site, what it may block, and the words that name it. Lists the columns of joined mode. */
 import { OPERATION_NAMES, type OperationName } from './operations.ts'
-import type { NodeId, Site } from './site.ts'
-
-/** Which node is the link coordinator when the round begins. */
-export interface Roles {
-  readonly coordinator: NodeId
-  readonly other: NodeId
-}
+import type { Roles, Site } from './site.ts'
 
 export interface Condition {
   readonly name: string
@@ -17,8 +9,14 @@ export interface Condition {
   readonly interrupts?: true
   /** How long it can take to be noticed, if longer than usual. */
   readonly detectionMs?: number
+  /** Conditions that break the same part form no pair, because they would leave nothing of it, or nothing new. */
+  readonly breaks?: 'node' | 'destination' | 'source'
   /** The node that it takes out of service. */
   readonly disables?: keyof Roles
+  /** That node accepts connections, but never responds. */
+  readonly freezes?: true
+  /** Existing mirrors must keep up, although it may block operations. */
+  readonly keepsMirroring?: true
   /** Every other operation must complete. */
   readonly mayBlock: readonly OperationName[]
   /** Further operations that it may block together with the named condition. */
@@ -29,46 +27,55 @@ export interface Condition {
 
 const UNREACHABLE =
   /cannot (be )?reach|unreachable|not reachable|unavailable|not respond|no response|timed out|Connect Timeout/.source
-const unreachable = (party: string): RegExp =>
+export const unreachable = (party: string): RegExp =>
   new RegExp(`(${party})[^"\\n]{0,160}(${UNREACHABLE})|(${UNREACHABLE})[^"\\n]{0,160}(${party})`, 'i')
 
-export const CONDITIONS: readonly Condition[] = [
+export const NODE_DOWN: Condition = {
+  name: 'node-down',
+  apply: ({ nodes }, { other }) => nodes[other].kill(),
+  breaks: 'node',
+  disables: 'other',
+  mayBlock: [],
+  blocker: unreachable('node'),
+}
+
+export const COORDINATOR_DYING: Condition = {
+  name: 'coordinator-dying',
+  apply: ({ nodes }, { coordinator }) => nodes[coordinator].kill(),
+  interrupts: true,
+  breaks: 'node',
+  disables: 'coordinator',
+  mayBlock: [],
+  blocker: /coordinator/i,
+}
+
+export const NODES_TO_SOURCE: Condition = {
+  name: 'nodes-to-source',
+  apply: ({ cut }, { coordinator, other }) => {
+    cut(coordinator, 'source')
+    cut(other, 'source')
+  },
+  breaks: 'source',
+  mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart'],
+  blocker: unreachable('source|remote cluster'),
+}
+
+export const JOINED_CONDITIONS: readonly Condition[] = [
   {
     name: 'broker-down',
     apply: ({ cluster }) => cluster.node(3).kill(),
     mayBlock: [],
     blocker: /broker 3\b/i,
   },
-  {
-    name: 'node-down',
-    apply: ({ nodes }, { other }) => nodes[other].kill(),
-    disables: 'other',
-    mayBlock: [],
-    blocker: unreachable('node'),
-  },
+  NODE_DOWN,
   {
     name: 'source-broker-down',
     apply: ({ source }) => source.node(2).kill(),
     mayBlock: [],
     blocker: /broker 2\b/i,
   },
-  {
-    name: 'coordinator-dying',
-    apply: ({ nodes }, { coordinator }) => nodes[coordinator].kill(),
-    interrupts: true,
-    disables: 'coordinator',
-    mayBlock: [],
-    blocker: /coordinator/i,
-  },
-  {
-    name: 'nodes-to-source',
-    apply: ({ cut }, { coordinator, other }) => {
-      cut(coordinator, 'source')
-      cut(other, 'source')
-    },
-    mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart'],
-    blocker: unreachable('source|remote cluster'),
-  },
+  COORDINATOR_DYING,
+  NODES_TO_SOURCE,
   {
     name: 'source-to-destination',
     apply: ({ cut }, { coordinator, other }) => {
@@ -102,6 +109,7 @@ export const CONDITIONS: readonly Condition[] = [
   {
     name: 'coordinator-to-controller',
     apply: ({ cut }, { coordinator }) => cut(coordinator, 'controller'),
+    breaks: 'node',
     disables: 'coordinator',
     mayBlock: [],
     blocker: /controller/i,
@@ -116,25 +124,3 @@ export const CONDITIONS: readonly Condition[] = [
     blocker: unreachable('node'),
   },
 ]
-
-/** With both nodes out of service, no operation exists but the kill switch, which has its own suite. */
-export const PAIRS: readonly (readonly Condition[])[] = CONDITIONS.flatMap((first, index) =>
-  CONDITIONS.slice(index + 1)
-    .filter(second => !(first.disables && second.disables))
-    .map(second => [first, second]),
-)
-
-export function samplePairs(count: number, random: Random): (readonly Condition[])[] {
-  const chosen = new Set<readonly Condition[]>()
-  while (chosen.size < Math.min(count, PAIRS.length)) chosen.add(pick(PAIRS, random))
-  return [...chosen]
-}
-
-/** `broker-down+node-down` */
-export function conditionsNamed(text: string): Condition[] {
-  return text.split('+').map(name => {
-    const found = CONDITIONS.find(condition => condition.name === name)
-    if (!found) throw new Error(`"${name}" is none of ${CONDITIONS.map(condition => condition.name).join(', ')}`)
-    return found
-  })
-}

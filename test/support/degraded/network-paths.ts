@@ -7,6 +7,9 @@ import { type Host, TestNetwork } from '../namespaces.ts'
 
 const FIRST_GROUP_ID = 61_000
 
+/** `drop` is silent. `refuse` resets the connection, as a host does on which nothing listens. */
+export type Verdict = 'drop' | 'refuse'
+
 export class NetworkPaths {
   readonly #network: TestNetwork
   readonly #namespace: Host
@@ -31,9 +34,10 @@ export class NetworkPaths {
     }
   }
 
-  /** Silently drops what `party` sends to these ports, on new and open connections. */
-  cut(party: string, ports: readonly number[]): void {
-    this.#nft(`add rule ip paths output meta skgid ${this.#groupId(party)} tcp dport { ${ports.join(', ')} } drop`)
+  /** Stops what `party` sends to these ports, on new and open connections. */
+  cut(party: string, ports: readonly number[], verdict: Verdict = 'drop'): void {
+    const packets = `meta skgid ${this.#groupId(party)} tcp dport { ${ports.join(', ')} }`
+    this.#nft(`add rule ip paths output ${packets} ${verdict === 'drop' ? 'drop' : 'reject with tcp reset'}`)
   }
 
   heal(): void {

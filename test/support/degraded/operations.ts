@@ -34,6 +34,8 @@ export interface Operation {
   readonly hasDryRun?: true
   /** The command exits with 0 only when the effect is there, and rides out a change of coordinator. */
   readonly waits?: true
+  /** The mode lacks the operation. The command must fail with these words, and `assertEffect` sees no change. */
+  readonly refusal?: RegExp
   /** Throws unless the operation has completed. */
   readonly assertEffect: (cell: Cell) => Promise<void>
   /** Run once after the effect is seen, and again on the healed site. */
@@ -51,7 +53,7 @@ export async function write(side: TopicSide, topic: string, { count = 50, partit
 }
 
 async function createSourceTopic({ site, topic }: Cell): Promise<void> {
-  await site.there.createTopic(topic, { partitions: PARTITIONS, replicationFactor: 2 })
+  await site.there.createTopic(topic, { partitions: PARTITIONS, replicationFactor: site.source.brokers.length })
   await write(site.there, topic)
 }
 
@@ -61,7 +63,7 @@ export async function createMirror(cell: Cell): Promise<void> {
   await eventually(() => assertOnBrokers(cell), { intervalMs: 500 })
 }
 
-async function assertOnBrokers({ site, topic }: Cell): Promise<void> {
+export async function assertOnBrokers({ site, topic }: Cell): Promise<void> {
   const wanted = await highWatermarks(site.there, topic)
   const held = await endsOnBrokers({ there: site.there, brokers: site.cluster.brokers }, topic, wanted.length)
   deepStrictEqual(held, wanted, `the brokers have ${topic} up to [${held}], and the source up to [${wanted}]`)
@@ -83,17 +85,23 @@ export async function assertSameRecords({ site, topic }: Cell, count = Number.PO
 }
 
 const writeMore = ({ site, topic }: Cell) => write(site.there, topic)
+const assertActive = ({ node, topic }: Cell) => assertStatus(node, topic, 'ACTIVE')
 const assertStopped = ({ node, topic }: Cell) => assertStatus(node, topic, 'STOPPED')
 
 /** A producer does not retry the errors of a fence, so its first write must succeed. */
 const assertWritableWith = (count: number) => async (cell: Cell) => {
-  await write(cell.site.here, cell.topic)
+  await write(cell.site.application, cell.topic)
   await assertSameRecords(cell, count)
+}
+
+function remoteNodeOf({ sourceNode }: Site): LockstepNode {
+  ok(sourceNode, 'the link is not bidirectional')
+  return sourceNode
 }
 
 /** The topic begins here, is failed over to the other cluster, and then gets different records on both. */
 async function diverge({ site, topic }: Cell): Promise<void> {
-  const remote = MirrorLink.of(site.sourceNode, LINK)
+  const remote = MirrorLink.of(remoteNodeOf(site), LINK)
   await site.here.createTopic(topic, { partitions: PARTITIONS, replicationFactor: 3 })
   await write(site.here, topic)
   await eventually(() => remote.mirror(topic), { intervalMs: 500 })
@@ -157,7 +165,7 @@ export const OPERATIONS = {
     command: ({ topic }) => `mirror truncate-and-restore ${topic} ${WAIT}`,
     hasDryRun: true,
     waits: true,
-    assertEffect: ({ node, topic }) => assertStatus(node, topic, 'ACTIVE'),
+    assertEffect: assertActive,
     assertData: cell => eventually(() => assertSameRecords(cell), { intervalMs: 1000, timeoutMs: 30_000 }),
   },
   reverse: {
@@ -168,7 +176,7 @@ export const OPERATIONS = {
     waits: true,
     async assertEffect(cell) {
       await assertStopped(cell)
-      await assertStatus(cell.site.sourceNode, cell.topic, 'ACTIVE')
+      await assertStatus(remoteNodeOf(cell.site), cell.topic, 'ACTIVE')
     },
     assertData: assertWritableWith(100),
   },
@@ -192,7 +200,7 @@ export const OPERATIONS = {
   drain: {
     stage: 2,
     prepare: createMirror,
-    command: ({ drained }) => `node drain ${drained} --force`,
+    command: ({ site, drained }) => `node drain ${site.listedId(drained)} --force`,
     hasDryRun: true,
     async assertEffect({ site, topic, drained }) {
       const partitionsOf = (name: string) => partitionsAt(site.here.bootstrap, name, site.here.auth)
@@ -206,6 +214,47 @@ export const OPERATIONS = {
     assertData: cell => assertSameRecords(cell),
   },
 } as const satisfies Record<string, Operation>
+
+/** The log ends with an offset gap, where a node that takes over must wait for the requests of its predecessor. */
+async function createMirrorWithGaps(cell: Cell): Promise<void> {
+  await createMirror(cell)
+  const transaction = { id: cell.topic, end: 'commit' } as const
+  await cell.site.there.produce(cell.topic, { partition: 0, generate: { count: 5 }, transaction })
+  await eventually(() => assertOnBrokers(cell), { intervalMs: 500 })
+}
+
+const NO_TAKEOVER = /cannot truncate a topic.*promote or fail over, then delete the outdated topic/s
+
+export const CLIENT_OPERATIONS: Readonly<Record<OperationName, Operation>> = {
+  ...OPERATIONS,
+  promote: { ...OPERATIONS.promote, prepare: createMirrorWithGaps },
+  failover: { ...OPERATIONS.failover, prepare: createMirrorWithGaps },
+  restart: { ...OPERATIONS.restart, prepare: createMirrorWithGaps },
+  restore: {
+    async prepare(cell) {
+      await createMirror(cell)
+      await MirrorLink.of(cell.node, LINK).failOver([cell.topic])
+    },
+    command: OPERATIONS.restore.command,
+    hasDryRun: true,
+    refusal: NO_TAKEOVER,
+    assertEffect: assertStopped,
+  },
+  reverse: {
+    prepare: createMirror,
+    command: OPERATIONS.reverse.command,
+    hasDryRun: true,
+    refusal: NO_TAKEOVER,
+    assertEffect: assertActive,
+  },
+  drain: {
+    prepare: createMirror,
+    command: OPERATIONS.drain.command,
+    hasDryRun: true,
+    refusal: /not possible in client mode.*stop the node with SIGTERM/s,
+    assertEffect: assertActive,
+  },
+}
 
 export type OperationName = keyof typeof OPERATIONS
 export const OPERATION_NAMES = Object.keys(OPERATIONS) as OperationName[]

@@ -1,27 +1,29 @@
 /**
- * One column of the matrix: every operation under the same conditions, on a site of its own. A cell passes if the
- * operation completes, or if it may be blocked and its dry run and its reason name the blocker. Afterwards the site is
+ * One column of the matrix: every operation under the same conditions. A cell passes if the operation completes, if the
+ * mode refuses it, or if it may be blocked and its dry run and its reason name the blocker. Afterwards the site is
  * healed, and every operation must complete.
  */
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
+import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { eventually } from '../eventually.ts'
 import { integerBelow } from '../scenarios/chance.ts'
 import { lockstep } from '../scenarios/command-line.ts'
-import type { Condition, Roles } from './conditions.ts'
+import type { Condition } from './conditions.ts'
+import type { Column, Matrix } from './matrices.ts'
 import {
+  assertOnBrokers,
   assertSameRecords,
   type Cell,
   createMirror,
   DEADLINE_SECONDS,
   OPERATION_NAMES,
-  OPERATIONS,
   type Operation,
   type OperationName,
   write,
 } from './operations.ts'
-import { LINK, NODE_IDS, type Site, startSite } from './site.ts'
+import { LINK, NODE_IDS, type Roles, type Site } from './site.ts'
 import { assertTruthfulStatus } from './truthful-status.ts'
 
 /** Longer than a broker session, the lag time and a request timeout, so that a dry run can know the condition. */
@@ -32,7 +34,7 @@ const HANG_MS = (DEADLINE_SECONDS + 45) * 1000
 export interface CellResult {
   /** An operation, or `status` for a mirror that nothing is done to. */
   readonly name: OperationName | 'status'
-  readonly outcome: 'completed' | 'blocked' | 'failed'
+  readonly outcome: 'completed' | 'refused' | 'blocked' | 'failed'
   /** What was printed and seen. */
   readonly transcript: string
 }
@@ -44,51 +46,51 @@ interface Run {
   outcome: CellResult['outcome']
 }
 
-/** `onFailure` can read the nodes' output before the site is closed. */
-export async function runRound(
-  conditions: readonly Condition[],
-  random: Random,
-  onFailure: (site: Site) => Promise<void> | void,
-): Promise<CellResult[]> {
-  const site = await startSite()
+/** Runs the columns in turn. `onFailure` can read the nodes' output before the site is closed. */
+export async function* runColumns(
+  matrix: Matrix,
+  columns: readonly Column[],
+  { seed, onFailure }: { readonly seed: number; readonly onFailure: (site: Site, column: Column) => void },
+): AsyncGenerator<readonly [Column, CellResult[]]> {
+  let site: Site | undefined
   try {
-    const results = await new Round(site, conditions, await rolesOf(site)).run(random)
-    if (results.some(({ outcome }) => outcome === 'failed')) await onFailure(site)
-    return results
-  } catch (error) {
-    await onFailure(site)
-    throw error
+    for (const [number, column] of columns.entries()) {
+      site ??= await matrix.startSite()
+      let hasPassed = false
+      try {
+        const results = await new Round(site, column, await site.roles(), number).run(matrix, seededRandom(seed))
+        hasPassed = results.every(({ outcome }) => outcome !== 'failed')
+        yield [column, results]
+      } finally {
+        if (!hasPassed) onFailure(site, column)
+      }
+      if (hasPassed && matrix.reusesSite) continue
+      await site.close()
+      site = undefined
+    }
   } finally {
-    await site.close()
+    await site?.close()
   }
-}
-
-/** Waits until the link state is on both nodes and all brokers. */
-function rolesOf({ here }: Site): Promise<Roles> {
-  return eventually(async () => {
-    const [state] = (await here.describe('__lockstep_state')).partitions
-    const coordinator = NODE_IDS.find(id => id === state?.leader)
-    const other = NODE_IDS.find(id => id !== coordinator)
-    ok(coordinator && other && state?.isr.length === 5, `__lockstep_state: ${JSON.stringify(state)}`)
-    return { coordinator, other }
-  })
 }
 
 class Round {
   readonly #site: Site
-  readonly #conditions: readonly Condition[]
+  readonly #conditions: Column
   readonly #roles: Roles
+  /** Keeps its topics apart from those of earlier rounds. */
+  readonly #number: number
   readonly #startedMs = performance.now()
 
-  constructor(site: Site, conditions: readonly Condition[], roles: Roles) {
+  constructor(site: Site, conditions: Column, roles: Roles, number: number) {
     this.#site = site
     this.#conditions = conditions
     this.#roles = roles
+    this.#number = number
   }
 
-  async run(random: Random): Promise<CellResult[]> {
+  async run(matrix: Matrix, random: Random): Promise<CellResult[]> {
     const status = this.#runOf('status')
-    const operations = OPERATION_NAMES.map(name => [this.#runOf(name), OPERATIONS[name] as Operation] as const)
+    const operations = OPERATION_NAMES.map(name => [this.#runOf(name), matrix.operations[name]] as const)
     await Promise.all([createMirror(status.cell), ...operations.map(([run, { prepare }]) => prepare(run.cell))])
 
     if (await this.#apply(({ interrupts }) => !interrupts))
@@ -117,7 +119,7 @@ class Round {
   #runOf(name: CellResult['name']): Run {
     const disabled = this.#conditions.find(({ disables }) => disables)?.disables
     const node = this.#site.nodes[this.#roles[disabled === 'coordinator' ? 'other' : 'coordinator']]
-    const cell = { site: this.#site, topic: name, node, drained: this.#roles[disabled ?? 'other'] }
+    const cell = { site: this.#site, topic: `${name}-${this.#number}`, node, drained: this.#roles[disabled ?? 'other'] }
     return { name, cell, transcript: [], outcome: 'completed' }
   }
 
@@ -152,13 +154,21 @@ class Round {
       ),
     )
     const { hasSucceeded, output } = await this.#execute(run, operation)
-    const mayTakeMs = hasSucceeded && !operation.waits ? DEADLINE_SECONDS * 1000 : 0
     const namesBlocker = (text: string) => blockers.some(({ blocker }) => blocker.test(text))
+    const { refusal } = operation
+    if (refusal) {
+      run.outcome = 'refused'
+      ok(!hasSucceeded, 'the command exited with 0, but the mode lacks the operation')
+      for (const text of [output, dryRun ?? output])
+        ok(refusal.test(text) || namesBlocker(text), 'the refusal does not name the reason and an alternative')
+      return
+    }
+    const mayTakeMs = hasSucceeded && !operation.waits ? DEADLINE_SECONDS * 1000 : 0
     let reason = ''
     const missing = await eventually(
       () =>
         operation.assertEffect(run.cell).catch(async error => {
-          reason = `${output}\n${await this.#reasonOf(run.cell)}`
+          reason = `${output}\n${await this.#reasonOf(run)}`
           if (namesBlocker(reason)) return messageOf(error)
           throw error
         }),
@@ -183,8 +193,8 @@ class Round {
     const text = operation.command(run.cell)
     const result = await this.#command(run, text)
     ok(!result.hangs, 'the command hangs')
-    const interruption = this.#conditions.find(({ interrupts }) => interrupts)
-    if (result.hasSucceeded || operation.waits || !interruption?.blocker.test(result.output)) return result
+    const isInterrupted = this.#conditions.some(({ interrupts, blocker }) => interrupts && blocker.test(result.output))
+    if (result.hasSucceeded || operation.waits || !isInterrupted) return result
     await delay(DETECTION_MS)
     const repeated = await this.#command(run, text)
     return { ...repeated, hasSucceeded: repeated.hasSucceeded || /already/.test(repeated.output) }
@@ -192,9 +202,14 @@ class Round {
 
   async #checkStatus(run: Run): Promise<void> {
     const { there, cluster, nodes } = this.#site
-    await write(there, run.name)
-    const deployment = { there, brokers: cluster.brokers, nodes: Object.values(nodes), link: LINK }
-    this.#note(run, `caught up: ${await assertTruthfulStatus(deployment, run.name)}`)
+    const { topic } = run.cell
+    await write(there, topic)
+    const frozen = this.#conditions.find(({ freezes }) => freezes)?.disables
+    const responsive = NODE_IDS.filter(id => !frozen || id !== this.#roles[frozen]).map(id => nodes[id])
+    const deployment = { there, brokers: cluster.brokers, nodes: responsive, link: LINK }
+    this.#note(run, `caught up: ${await assertTruthfulStatus(deployment, topic)}`)
+    if (this.#conditions.every(({ keepsMirroring, mayBlock }) => keepsMirroring || mayBlock.length === 0))
+      await eventually(() => assertOnBrokers(run.cell), { timeoutMs: DEADLINE_SECONDS * 1000, intervalMs: 1000 })
   }
 
   /** On the healed site, a completed operation stays completed, and a blocked one completes or can be repeated. */
@@ -210,13 +225,14 @@ class Round {
   }
 
   /** What an operator finds when an operation does not get on. */
-  async #reasonOf({ node, topic }: Cell): Promise<string> {
+  async #reasonOf({ name, cell: { node, topic } }: Run): Promise<string> {
+    if (node.pid === undefined) return node.output.slice(-1000)
     const clusterPath = `/kafka/v3/clusters/${node.clusterId}`
     const read = (path: string) =>
       node.rest.request('GET', path).then(({ body }) => JSON.stringify(body, onlyReasons), messageOf)
     const readiness = await read('/readyz')
     // Only its readiness explains why a node has not finished starting.
-    if (topic === 'restart' && !readiness.includes('"ready"')) return readiness
+    if (name === 'restart' && !readiness.includes('"ready"')) return readiness
     return `${readiness}\n${await read(`${clusterPath}/links/${LINK}/mirrors/${topic}`)}`
   }
 

@@ -13,7 +13,7 @@ import { type ClusterPlan, KafkaNode, type NodePlan } from './node.ts'
 /** Which cluster to start. */
 export interface ClusterOptions {
   readonly version: KafkaVersion
-  /** Where combined nodes run. Their controller listeners stay on that host's loopback address. */
+  /** Where the nodes run. The controller listeners of combined nodes stay on that host's loopback address. */
   readonly host?: Host
   /**
    * `combined` (default): one node that is broker and controller, node id 1; or several of them, node ids 1…, and
@@ -91,7 +91,7 @@ export class KafkaCluster {
   private constructor(plan: ClusterPlan) {
     this.version = plan.version
     this.clusterId = plan.clusterId
-    this.controllerAddresses = plan.controllerPorts.map(port => `127.0.0.1:${port}`).join(',')
+    this.controllerAddresses = plan.controllerPorts.map(port => `${plan.controllerHost.address}:${port}`).join(',')
     this.#folder = plan.folder
     this.nodes = plan.nodes.map(node => new KafkaNode(node, plan))
   }
@@ -180,7 +180,10 @@ async function planCluster({
   const latePorts = late ? await freePorts(controllerCount) : []
   const controllerPorts = ports.slice(0, controllerCount)
   const announcedPorts = late ? latePorts : controllerPorts
-  const voters = announcedPorts.map((port, index) => `${combined ? 1 + index : 100 + index}@127.0.0.1:${port}`)
+  const controllerHost = combined || late ? loopback : host
+  const voters = announcedPorts.map(
+    (port, index) => `${(combined ? 1 : 100) + index}@${controllerHost.address}:${port}`,
+  )
   const quorumPlan = planQuorum(quorum, voters)
   const shared = { ...quickAndQuiet(brokerCount), ...quorumPlan.properties }
   const brokerPorts = ports.slice(controllerCount, controllerCount + brokerCount)
@@ -208,6 +211,7 @@ async function planCluster({
   const controllerNodes = controllerPorts.map((port, index) =>
     // Brokers fetch from the address that the leader advertises.
     controllerNode(100 + index, port, {
+      listeners: `CONTROLLER://${controllerHost.address}:${port}`,
       ...shared,
       ...(late && { 'advertised.listeners': `CONTROLLER://127.0.0.1:${latePorts[index]}` }),
       ...properties,
@@ -220,6 +224,7 @@ async function planCluster({
     archive,
     clusterId: data?.clusterId ?? randomId(),
     folder,
+    controllerHost,
     controllerPorts: announcedPorts,
     latePorts: latePorts.map((port, index) => [port, controllerPorts[index] ?? 0]),
     plugins,
@@ -243,7 +248,7 @@ function planQuorum(kind: 'static' | 'dynamic', voters: readonly string[]) {
 
 const controllerNode = (id: number, port: number, properties: Readonly<Record<string, string>>): NodePlan => ({
   ...{ id, port, isBroker: false, dataDirectory: undefined },
-  properties: { 'process.roles': 'controller', listeners: `CONTROLLER://127.0.0.1:${port}`, ...properties },
+  properties: { 'process.roles': 'controller', ...properties },
 })
 
 function countsOf(brokers: NonNullable<ClusterOptions['brokers']>): { combined: number; more: number } {

@@ -38,6 +38,7 @@ export interface ClusterPlan {
   readonly format: (isVoter: boolean) => readonly string[]
   readonly clusterId: string
   readonly folder: string
+  readonly controllerHost: Host
   readonly controllerPorts: readonly number[]
   /** Where brokers reach the controllers when they are to hear late of metadata: a port, and the controller's own. */
   readonly latePorts: readonly (readonly [port: number, to: number])[]

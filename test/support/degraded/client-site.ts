@@ -1,0 +1,72 @@
+/**
+ * The site of client mode: two nodes without disks that have only the documented permissions, a destination with a
+ * separate controller, and a source of one broker.
+ */
+import { ok, strictEqual } from 'node:assert/strict'
+import { APPLICATION_PERMISSIONS, clientNodeProperties, NODE_PERMISSIONS } from '../client-mode/client-fixture.ts'
+import { eventually } from '../eventually.ts'
+import { LockstepNode } from '../lockstep-process.ts'
+import type { Opened } from '../opened.ts'
+import { MirrorLink } from '../scenarios/mirror-link.ts'
+import { writeSecretKey } from '../security/secret-key-file.ts'
+import { faultsOf, LINK, LINK_CONFIGS, NODE_IDS, type NodeId, openSite, type Site, startClusters } from './site.ts'
+
+interface ListedNode {
+  readonly node_id: number
+  readonly rest_url: string
+  readonly link_coordinator: boolean
+  readonly health: string
+}
+
+export const startClientSite = (): Promise<Site> => openSite(start)
+
+async function start(opened: Opened): Promise<Site> {
+  const permissions = [...NODE_PERMISSIONS, ...APPLICATION_PERMISSIONS]
+  const clusters = await startClusters(opened, { brokers: 3, sourceBrokers: 1, permissions })
+  const { paths, cluster, source, here } = clusters
+  const properties = {
+    ...clientNodeProperties(cluster, 'lockstep', await writeSecretKey(opened)),
+    'rest.allow.anonymous': 'true',
+  }
+  const startNode = (id: NodeId) =>
+    LockstepNode.start({ clusterId: cluster.clusterId, host: paths.hostOf(String(id)), properties })
+  const [first, second] = await opened.all<[LockstepNode, LockstepNode]>([startNode(1001), startNode(1002)])
+  const nodes = { 1001: first, 1002: second }
+  const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs: LINK_CONFIGS }
+  await eventually(() => MirrorLink.create(first, LINK, remote), { intervalMs: 500 })
+
+  const listed = async (id: NodeId): Promise<ListedNode> => {
+    const { data } = (await first.rest.call('GET', '/nodes')) as { data: ListedNode[] }
+    const found = data.find(({ rest_url }) => rest_url === nodes[id].rest.origin)
+    ok(found?.health === 'HEALTHY', JSON.stringify(data))
+    return found
+  }
+  const list = async () => ({ 1001: await listed(1001), 1002: await listed(1002) })
+  const atStart = await eventually(list, { intervalMs: 500 })
+  const roles: Site['roles'] = async () => {
+    for (const topic of ['__lockstep_client_state', '__consumer_offsets', '__transaction_state'])
+      for (const { isr } of (await here.describe(topic)).partitions) strictEqual(isr.length, 3, `the ISR of ${topic}`)
+    const now = await list()
+    const [coordinator, other] = now[1001].link_coordinator ? NODE_IDS : ([1002, 1001] as const)
+    ok(now[coordinator].link_coordinator, 'no node is the link coordinator')
+    return { coordinator, other }
+  }
+  const faults = faultsOf(clusters, nodes, [])
+  return {
+    ...clusters,
+    ...faults,
+    nodes,
+    roles: () => eventually(roles, { intervalMs: 500 }),
+    listedId: id => atStart[id].node_id,
+    // A node exits if it cannot reach the destination at its start. A service manager then starts it again.
+    heal: () =>
+      eventually(
+        async () => {
+          await faults.heal()
+          for (const { rest } of [first, second]) strictEqual((await rest.request('GET', '/readyz')).status, 200)
+        },
+        { intervalMs: 500 },
+      ),
+    close: () => opened.close(),
+  }
+}
