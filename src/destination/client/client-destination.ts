@@ -161,6 +161,7 @@ function writerTopics({ cache, fence, members: { membership } }: Parts): WriterT
       return found && { topic: topic.name, leader: found.leader, leaderEpoch: found.leaderEpoch }
     },
     refresh: topicId => cache.refresh(topicId),
+    idAt: (brokerId, topic) => cache.topics.idAt(brokerId, topic),
     config: (topicId, key) => cache.config(topicId, key)?.value,
     async suspendCompaction(topicId, partition) {
       const topic = cache.requireTopic(topicId)

@@ -41,6 +41,8 @@ export interface FinalLog {
   readonly overlappingProducerIds: readonly bigint[]
   /** The number of offsets that the handover's markers will take. */
   readonly markers: number
+  /** Where the mirrored offsets end, if the log may already have markers of the handover. */
+  readonly mirroredEnd?: number | undefined
 }
 
 export interface StopPhase extends Phase {
@@ -51,6 +53,7 @@ export interface StopPhase extends Phase {
 export interface HandOverRequest {
   readonly topic: string
   readonly topicId: Uuid
+  readonly action?: HandOverAction | undefined
   /** Where a log that was never fetched must begin; index = partition. */
   readonly startOffsets: readonly number[]
   /** The partitions that still belong to the mirror. Clients may be writing to the others. */

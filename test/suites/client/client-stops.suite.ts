@@ -143,9 +143,18 @@ test('the write of a super user fails the mirror, and its failover says that it 
   match(await run('mirror failover app.foreign --link west --wait'), /app\.foreign-\d is not an exact copy/)
 })
 
-test('a failover without the source and one node waits for that node, and then admits the synced writer', async () => {
+test('a failover without the source and one node shuts that node out, and admits the synced writer', async () => {
   await Promise.all([source.kill(), second.kill()])
-  await run('mirror failover app.orphaned --link west --wait=90s')
-  deepEqual(await produceAsApp('app.orphaned'), Array(PARTITIONS.length).fill('1'))
+  const rows = await run('mirror failover app.orphaned --link west --wait=90s')
+  const { stop_points: points } = (await first.rest.call('GET', '/links/west/mirrors/app.orphaned')) as {
+    stop_points: { stop_offset: number }[]
+  }
+  deepEqual(
+    points.map(({ stop_offset }) => stop_offset),
+    Array(PARTITIONS.length).fill(1),
+    rows,
+  )
+  // A marker ends each partition of the lost node.
+  match((await produceAsApp('app.orphaned')).join(''), /^[12]{6}$/)
   deepEqual(await destination.rest.call('GET', '/acls?permission=DENY').then(list => (list as { data: [] }).data), [])
 })

@@ -4,6 +4,9 @@
  */
 import type { Clock } from '../../../core/clock.ts'
 
+/** A stop shuts out a request for this long after the wait, because that costs little and nothing could detect it. */
+const DOUBT_MS = 5 * 60_000
+
 export class LateRequests {
   readonly #clock: Clock
   readonly #quietMs: number
@@ -11,7 +14,11 @@ export class LateRequests {
   #ownUntilMs = Number.NEGATIVE_INFINITY
   /** The log end offset that proves that all of them have been appended, if there is one. */
   #completeAt: number | undefined
+  #inheritedUntilMs = Number.NEGATIVE_INFINITY
+  /** The highest offset at which one of this node's would end. */
+  #lostEnd = 0
   #mayHitGap = false
+  #hasMarkers = false
 
   /** `quietMs` is the longest time that a request is assumed to take to reach the log. */
   constructor(clock: Clock, quietMs: number) {
@@ -34,15 +41,35 @@ export class LateRequests {
     return this.#mayHitGap ? this.remainingMs : 0
   }
 
+  /** True if one of them carries markers, which no sequence refuses. */
+  get hasMarkers(): boolean {
+    return this.#hasMarkers
+  }
+
+  /**
+   * True if a late batch could still be appended behind `end`. Sequences refuse only a batch that the log already has,
+   * and only while `isGuarded`. The previous owner's batches are such repetitions if the mirror `isCaughtUp`.
+   */
+  mayExtend(end: number, { isGuarded, isCaughtUp }: { isGuarded: boolean; isCaughtUp: boolean }): boolean {
+    const sinceMs = this.#clock.monotonicMs() - DOUBT_MS
+    return (
+      (sinceMs < this.#ownUntilMs && !(isGuarded && this.#lostEnd <= end)) ||
+      (sinceMs < this.#inheritedUntilMs && !(isGuarded && isCaughtUp))
+    )
+  }
+
   /** The previous owner can send until its lease ends. */
   inherit(leaseEndMs: number): void {
-    this.#untilMs = Math.max(this.#untilMs, leaseEndMs + this.#quietMs)
+    this.#inheritedUntilMs = leaseEndMs + this.#quietMs
+    this.#untilMs = Math.max(this.#untilMs, this.#inheritedUntilMs)
     this.#completeAt = undefined
     this.#mayHitGap = true
   }
 
   /** Requests of this node got no response. If they are all appended, the log ends at `endOffset`. */
-  lost(endOffset: number): void {
+  lost(endOffset: number, kind: 'batches' | 'markers'): void {
+    this.#lostEnd = Math.max(this.#lostEnd, endOffset)
+    this.#hasMarkers ||= kind === 'markers'
     this.#completeAt = this.remainingMs > 0 ? undefined : endOffset
     this.#ownUntilMs = this.#extend()
     this.#mayHitGap = true
@@ -59,6 +86,7 @@ export class LateRequests {
    */
   appended(): void {
     this.#mayHitGap = false
+    this.#hasMarkers = false
   }
 
   /** The log end has moved without a response to this node. */

@@ -90,7 +90,9 @@ export class LeaderLog {
     const { leader, topic, partition } = target
     const [logStartOffset, highWatermark] = await this.#bounds(target)
     const producers = await this.#options.client.brokers.producerStates(leader, topic, partition)
-    const logEndOffset = await this.logEnd(target)
+    const [logEndOffset, topicId] = await Promise.all([this.logEnd(target), this.#options.topics.idAt(leader, topic)])
+    // These requests name the topic. A recreated one would look like a log that has lost its records.
+    if (topicId !== this.topicId) throw new Error(`the mirror topic ${topic} was deleted at the destination`)
     if (logEndOffset !== highWatermark)
       throw new Error(`offsets ${highWatermark} to ${logEndOffset - 1} of ${topic}-${partition} are not replicated yet`)
     return { logStartOffset, logEndOffset, producers }

@@ -86,6 +86,7 @@ export class LogCursor {
   /** The timestamp from which the leader expires the producer, or -1 if it has no state. */
   #lastTimestamp = -1
   #recordsEnd = 0
+  #sealedAt: number | undefined
   /** The log from this offset on has no foreign batch, but no response has shown that its records are in place. */
   uncomparedFrom: number | undefined
   /** Counts the events after which a marker of an earlier request could be in flight. */
@@ -113,6 +114,16 @@ export class LogCursor {
   /** How long a request without a response can still be appended. */
   get lateMs(): number {
     return this.#late.remainingMs
+  }
+
+  /** The offset after the last one that was mirrored. */
+  get mirroredEnd(): number {
+    return this.#sealedAt ?? (this.isLocated ? this.#end : this.log.state().logEndOffset)
+  }
+
+  /** True if a late batch could land among the records of clients. */
+  needsSeal(isCaughtUp: boolean): boolean {
+    return this.#sealedAt === undefined && this.#late.mayExtend(this.#end, { isGuarded: this.#isGuarded(), isCaughtUp })
   }
 
   /** The epoch of a producer when the position was read, or -1. */
@@ -178,7 +189,7 @@ export class LogCursor {
       const details = { topic: target.topic, partition: target.partition, logEndOffset, acknowledged: this.#end }
       this.#options.logger.warn('the destination has lost acknowledged records, which are mirrored again', details)
     }
-    if (!isSameLog) this.#recordsEnd = 0
+    if (!isSameLog) [this.#recordsEnd, this.#sealedAt] = [0, undefined]
     await this.#checkTail(target, { floor: Math.max(logStartOffset, isSameLog ? this.#end : 0), logEndOffset })
     this.#unconfirmedEpoch = undefined
     const producer = producers.find(({ producerId }) => producerId === this.#producerId)
@@ -234,7 +245,8 @@ export class LogCursor {
         if (batch.baseOffset !== nextOffset) throw new RangeError(`offset ${batch.baseOffset} is not ${nextOffset}`)
         if (inFlight.length === 0) isGuarded = this.#isGuarded()
         isGuarded &&= this.#isRecent(batch.maxTimestamp)
-        if (!isGuarded && this.lateMs > 0) throw new MustWait(this.lateMs)
+        // Another replica of the source can have records in a gap that late markers will fill.
+        if ((!isGuarded || this.#late.hasMarkers) && this.lateMs > 0) throw new MustWait(this.lateMs)
         const bytes = stampBatch(batch.bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
         this.#sequence = incrementSequence(this.#sequence, batch.count)
         nextOffset += batch.count
@@ -255,7 +267,7 @@ export class LogCursor {
       errors.push(error)
     }
     await Promise.all(inFlight)
-    if (isLost) this.#late.lost(sentEnd)
+    if (isLost) this.#late.lost(sentEnd, 'batches')
     if (errors.length > 0) this.#unconfirmedEpoch = target.leaderEpoch
     return errors
   }
@@ -280,7 +292,7 @@ export class LogCursor {
       this.forgetPosition()
       this.#unconfirmedEpoch = target.leaderEpoch
       if (mayArriveLate(error)) {
-        this.#late.lost(this.#end + markers.count)
+        this.#late.lost(this.#end + markers.count, 'markers')
         this.interruptions++
       }
       throw refusalOf(error, this.#end, MARKER_REMEDIES)
@@ -288,6 +300,18 @@ export class LogCursor {
     const sent = this.#options.requests.writeMarkers(target, { ...markers, offset: this.#end }, permit)
     const seen = await this.#tracked(sent.catch(failed))
     await this.confirmMarkers(markers.count, { gapEnd, isReplicated: markers.count === 1, seen })
+  }
+
+  /**
+   * Ends the log of the mirror with a marker that raises the epoch of the records' producer. The leader then refuses
+   * every late batch. Kafka changes an epoch only by an append, so this takes an offset. Late markers can still arrive,
+   * but no consumer sees them.
+   */
+  async seal(): Promise<void> {
+    const offset = this.#end
+    await this.mark({ producerId: await this.register(), producerEpoch: 1, count: 1 }, Number.POSITIVE_INFINITY)
+    if (this.isLocated) this.#sealedAt = offset
+    else await this.locate()
   }
 
   /**
@@ -336,7 +360,7 @@ export class LogCursor {
   }
 
   async #checkTail(target: Target, { floor, logEndOffset }: { floor: number; logEndOffset: number }): Promise<void> {
-    const { fromOffset, recordsEnd, foreign } = await readTail({
+    const { fromOffset, recordsEnd, sealedAt, foreign } = await readTail({
       floor,
       logEndOffset,
       producerId: this.#producerId,
@@ -350,6 +374,7 @@ export class LogCursor {
           (foreign.producerId < 0n ? '' : `, with producer id ${foreign.producerId}`),
       )
     this.#recordsEnd = recordsEnd ?? this.#recordsEnd
+    this.#sealedAt ??= sealedAt
     if (fromOffset < logEndOffset) this.uncomparedFrom = Math.min(fromOffset, this.uncomparedFrom ?? fromOffset)
   }
 

@@ -12,6 +12,8 @@ export interface LogTail {
   readonly fromOffset: number
   /** The offset after the mirror's last batch of records, if the tail has one. */
   readonly recordsEnd: number | undefined
+  /** The offset of the first marker of the records' producer. See `LogCursor.seal`. */
+  readonly sealedAt: number | undefined
   readonly foreign: BatchHeader | undefined
 }
 
@@ -27,6 +29,7 @@ export interface TailRange {
 export async function readTail({ floor, logEndOffset, producerId, read }: TailRange): Promise<LogTail> {
   let fromOffset = logEndOffset
   let recordsEnd: number | undefined
+  let sealedAt: number | undefined
   let batches = 0
   let markers = 0
   /** The number of offsets to read next. It grows only in a run of markers, because other batches can be large. */
@@ -45,8 +48,9 @@ export async function readTail({ floor, logEndOffset, producerId, read }: TailRa
     for (const header of headers.reverse()) {
       if (isComplete()) break
       fromOffset = Math.max(floor, header.baseOffset)
+      if (isControl(header) && header.producerId === producerId) sealedAt = fromOffset
       if (isControl(header) && producerId !== undefined) markers++
-      else if (header.producerId !== producerId) return { fromOffset, recordsEnd, foreign: header }
+      else if (header.producerId !== producerId) return { fromOffset, recordsEnd, sealedAt, foreign: header }
       else {
         batches++
         recordsEnd ??= header.lastOffset + 1
@@ -54,5 +58,5 @@ export async function readTail({ floor, logEndOffset, producerId, read }: TailRa
     }
     stride = headers.every(isControl) ? 4 * stride : 1
   }
-  return { fromOffset, recordsEnd, foreign: undefined }
+  return { fromOffset, recordsEnd, sealedAt, foreign: undefined }
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ZERO_UUID } from '../../../core/uuid.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { type Fault, TOPIC_ID } from './fakes/fake-kafka.ts'
 import { EXPIRATION_MS, LEASE_MS, MirrorFixture, REQUEST_TIMEOUT_MS } from './fakes/mirror-fixture.ts'
@@ -305,8 +306,80 @@ test('a record that cannot fit fails the mirror at its offset', async () => {
   assert.equal(log.logEnd, 1)
 })
 
-test('finish waits for a delayed batch, and then no node writes again', async () => {
-  const { fixture, node, log, clock } = await mirrored('r')
+for (const [what, kind, isCaughtUp, markers] of [
+  ['a failover', 'r', false, 1],
+  ['a promote with old records', 'o', true, 1],
+  ['a promote with recent records', 'r', true, 0],
+] as const)
+  test(`after a crash, ${what} shuts out a late batch with ${markers} markers, and does not wait`, async () => {
+    const { fixture, node, log, clock } = await mirrored(kind)
+    fixture.produce(kind)
+    await failNext(fixture, 'Produce', { kind: 'delay', ms: 20 * REQUEST_TIMEOUT_MS })
+    fixture.kill(node)
+    const owner = fixture.assign(undefined, { isClean: false })
+    if (isCaughtUp) await fixture.caughtUp(owner)
+    owner.mirroring.abort()
+    const startMs = clock.monotonicMs()
+    const { endOffset } = await fixture.result(owner.appender.finish(TOPIC_ID, 0, { startOffset: 0, isCaughtUp }))
+    assert(clock.monotonicMs() - startMs < LEASE_MS + 300)
+    assert.deepEqual([endOffset, log.logEnd], [isCaughtUp ? 2 : 1, endOffset + markers])
+    fixture.writeForeign()
+    log.expireProducers(clock.nowMs() - EXPIRATION_MS)
+    await clock.advance(21 * REQUEST_TIMEOUT_MS)
+    assert.equal(log.logEnd, endOffset + markers + 1)
+  })
+
+test('the next owner finds the marker of an interrupted stop, and adds none', async () => {
+  const { fixture, node, log } = await mirrored('r-')
+  const finish = (previous: typeof node) => {
+    fixture.kill(previous)
+    const owner = fixture.assign(undefined, { isClean: false })
+    owner.mirroring.abort()
+    return { owner, finished: owner.appender.finish(TOPIC_ID, 0, { startOffset: 0 }).catch(() => undefined) }
+  }
+  const { owner } = finish(node)
+  await failNext(fixture, 'WriteTxnMarkers', { kind: 'lose-response' })
+  assert.deepEqual([(await fixture.result(finish(owner).finished))?.endOffset, log.logEnd], [2, 3])
+})
+
+test('a stop writes no marker if the log has every batch whose response was lost', async () => {
+  const { fixture, node, log } = await mirrored('r')
+  fixture.produce('r')
+  await failNext(fixture, 'Produce', { kind: 'drop' })
+  await fixture.caughtUp(node)
+  node.mirroring.abort()
+  await fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 }))
+  assert.equal(log.logEnd, 2)
+})
+
+test('records of another source replica wait for the markers that are in flight for their offsets', async () => {
+  const { fixture, node, log, clock } = await mirrored('r-r')
+  for (const offset of [3, 4]) fixture.compacted.add(offset)
+  fixture.produce('rrr')
+  await failNext(fixture, 'WriteTxnMarkers', { kind: 'delay', ms: 2000 })
+  fixture.compacted.clear()
+  await clock.advance(1900)
+  assert.equal(log.logEnd, 3)
+  for (const offset of [3, 4]) fixture.compacted.add(offset)
+  await fixture.caughtUp(node)
+  fixture.assertExact()
+})
+
+test('a topic that was recreated under the same name is not taken for a log that has lost its records', async () => {
+  const { fixture, log, clock } = await mirrored('rr')
+  fixture.topicId = ZERO_UUID
+  Object.assign(log, { batches: [], logEnd: 0, highWatermark: 0 })
+  await clock.advance(5000)
+  fixture.produce('r')
+  await clock.advance(500)
+  assert.equal(log.logEnd, 0)
+  assert.match(fixture.retries.at(-1) ?? '', /orders was deleted at the destination/)
+})
+
+test('without markers, finish waits for a delayed batch, and then no node writes again', async () => {
+  const { fixture, node, log, clock } = await mirrored('r', ({ kafka }) => {
+    kafka.allowsMarkers = false
+  })
   fixture.produce('r')
   await failNext(fixture, 'Produce', { kind: 'delay', ms: 2500 })
   fixture.kill(node)

@@ -54,7 +54,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     markerPace: new BrokerPace(clock, options.markersPerSecond ?? MARKERS_PER_SECOND),
     startFill: new StartFill(clock, new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),
   }
-  // A partition has one writer for the life of the node, because only that writer knows of its lost requests.
+  // A partition keeps its writer until it is stopped or deleted, because only that writer knows of its lost requests.
   const writers = new Map<string, PartitionWriter>()
   const writerOf = (topicId: Uuid, partition: number): PartitionWriter => {
     if (!membership.tenureOf(topicId, partition)) throw new Error(`another node mirrors partition ${partition}`)
@@ -72,7 +72,10 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     return log
   }
   const polls = repeat(clock, POLL_MS, () => {
-    for (const writer of writers.values()) void writer.poll()
+    for (const [key, writer] of writers) {
+      if (writer.isObsolete) writers.delete(key)
+      else void writer.poll()
+    }
   })
 
   return {
@@ -81,10 +84,10 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     tracksLeaderEpochs: false,
     open: async (topicId, partition) => await refreshed(writerOf(topicId, partition)),
     openForReading: (topicId, partition) => refreshed(new ReplicatedLog(new LeaderLog(topicId, partition, options))),
-    async finish(topicId, partition, { startOffset, signal }) {
+    async finish(topicId, partition, how) {
       if (!membership.tenureOf(topicId, partition)) await store.refresh()
       const finished = new StoredFacts(store, topicId, partition).get('finished')
-      return finished ?? (await writerOf(topicId, partition).finish(startOffset, signal))
+      return finished ?? (await writerOf(topicId, partition).finish(how))
     },
     async visibleFillers(topicId, partition) {
       await store.refresh()

@@ -15,7 +15,7 @@ import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
 import { damageOf, isFatal, LogDamaged, WriteRefused } from './write-failures.ts'
 import { MARKERS_MAX } from './write-requests.ts'
-import type { FillPolicy, FinishedLog, WriterTopics } from './writer-ports.ts'
+import type { FillPolicy, FinishedLog, FinishOptions, WriterTopics } from './writer-ports.ts'
 
 export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransactionsOptions {
   readonly topics: WriterTopics
@@ -47,6 +47,12 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     this.#markers = new GapMarkers(cursor, options)
     this.#transactions = new EmptyTransactions(cursor, options)
     this.#keyless = new KeylessRecords(cursor.log, options)
+  }
+
+  /** True if the mirror is stopped, or its topic is deleted. */
+  get isObsolete(): boolean {
+    const { log, facts } = this.#cursor
+    return facts.get('finished') !== undefined || !this.#options.topics.routeOf(log.topicId, 0)
   }
 
   override state(): MirrorLogState {
@@ -126,14 +132,15 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return this.#cursor.drain()
   }
 
-  finish(startOffset: number, signal: Signal): Promise<FinishedLog> {
+  finish(options: FinishOptions): Promise<FinishedLog> {
+    const { signal } = options
     return this.#queue.run(async () => {
       const { facts } = this.#cursor
       await this.#cursor.load(signal)
       for (;;) {
         signal?.throwIfAborted()
         try {
-          const finished = facts.get('finished') ?? (await this.#finalLog(startOffset, signal))
+          const finished = facts.get('finished') ?? (await this.#finalLog(options))
           if (!facts.get('finished')) await facts.save('finished', finished)
           return finished
         } catch (error) {
@@ -144,27 +151,50 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     })
   }
 
-  async #finalLog(startOffset: number, signal: Signal): Promise<FinishedLog> {
+  async #finalLog({ startOffset, isCaughtUp = false, signal }: FinishOptions): Promise<FinishedLog> {
     const cursor = this.#cursor
     let damage: string | undefined
+    let isClosed = false
     try {
       if (cursor.facts.get('transactions')) await this.#transactions.fence(signal)
       cursor.forgetPosition()
       await cursor.locate()
-      const pending = cursor.facts.get('startOffset')
-      if (pending !== undefined) await this.#completeStart(Math.min(pending, Math.max(startOffset, cursor.end)), signal)
-      else if (cursor.end === 0 && startOffset > 0) {
-        await this.#options.startFill.begin(cursor, startOffset)
-        await this.#completeStart(startOffset, signal)
-      }
+      await this.#finishStart(startOffset, signal)
+      // If this node has not compared the log, the previous owner may have read on after the promote was accepted.
+      isClosed = await this.#shutOutLateBatches(isCaughtUp && this.#uncomparedFrom() === undefined)
     } catch (error) {
       // A failover must be possible whatever has happened to the log.
       if (!(error instanceof LogDamaged)) throw error
       damage = error.message
     }
-    if (cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
+    if (!isClosed && cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
     cursor.permit()
-    return { endOffset: this.state().logEndOffset, damage, uncomparedFrom: this.#uncomparedFrom() }
+    return { endOffset: cursor.mirroredEnd, damage, uncomparedFrom: this.#uncomparedFrom() }
+  }
+
+  async #finishStart(startOffset: number, signal: Signal): Promise<void> {
+    const cursor = this.#cursor
+    const pending = cursor.facts.get('startOffset')
+    if (pending === undefined) {
+      if (cursor.end > 0 || startOffset === 0) return
+      await this.#options.startFill.begin(cursor, startOffset)
+      return await this.#completeStart(startOffset, signal)
+    }
+    const offset = Math.min(pending, Math.max(startOffset, cursor.end))
+    // Late fillers would land above the deleted ones.
+    if (offset < pending && cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
+    await this.#completeStart(offset, signal)
+  }
+
+  /** Resolves to false if only time can end the late batches, because this node cannot write markers. */
+  async #shutOutLateBatches(isCaughtUp: boolean): Promise<boolean> {
+    const cursor = this.#cursor
+    if (!cursor.needsSeal(isCaughtUp)) return true
+    if (this.#options.fillPolicy(cursor.log.topicId).gaps !== 'markers') return false
+    await cursor.seal().catch(error => {
+      if (!(error instanceof WriteRefused)) throw error
+    })
+    return !cursor.needsSeal(false)
   }
 
   /** Runs a call that has no result for a fatal error, and reports such an error to the supervisor. */
@@ -198,9 +228,9 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   }
 
   #uncomparedFrom(): number | undefined {
-    const { logStartOffset, logEndOffset } = this.state()
-    const offset = Math.max(logStartOffset, this.#cursor.uncomparedFrom ?? logEndOffset)
-    return offset < logEndOffset ? offset : undefined
+    const { mirroredEnd, uncomparedFrom = mirroredEnd } = this.#cursor
+    const offset = Math.max(this.state().logStartOffset, uncomparedFrom)
+    return offset < mirroredEnd ? offset : undefined
   }
 
   async #completeStart(offset: number, signal: Signal): Promise<void> {

@@ -1,6 +1,9 @@
 /** Random histories of faults. SEEDS=n runs more of them, and SEED=n a single one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isControl } from '../../../protocol/batches/batch-header.ts'
+import { TOPIC_ID } from './fakes/fake-kafka.ts'
+import { type FakeNode, type MirrorFixture, REQUEST_TIMEOUT_MS } from './fakes/mirror-fixture.ts'
 import { PARTITIONS, simulate } from './fakes/random-history.ts'
 
 const { SEED: single, SEEDS: count = '4' } = process.env
@@ -32,3 +35,21 @@ test('with foreign writers and unbounded delays, the copy is exact or the mirror
   })
   t.diagnostic(`${failed} of ${PARTITIONS * seeds.length} partitions failed`)
 })
+
+async function failOver(fixture: MirrorFixture, owner: FakeNode): Promise<void> {
+  owner.mirroring.abort()
+  for (const [partition, log] of fixture.kafka.partitions.entries()) {
+    let endOffset: number | undefined
+    for (let attempts = 0; endOffset === undefined; attempts++) {
+      assert(attempts < 100, 'the stop does not complete')
+      const finishing = owner.appender.finish(TOPIC_ID, partition, { startOffset: fixture.startOffset })
+      endOffset = (await fixture.result(finishing).catch(() => undefined))?.endOffset
+    }
+    await fixture.clock.advance(5 * REQUEST_TIMEOUT_MS)
+    assert.equal(fixture.difference(partition, 0, endOffset), undefined)
+    assert(log.batches.every(({ header }) => header.lastOffset < endOffset || isControl(header)))
+  }
+}
+
+test('after a failover amid such faults, the copy is exact and no record follows it', () =>
+  forEachSeed(async seed => void (await simulate(seed, { isWithinAssumptions: true, stop: failOver }))))

@@ -39,6 +39,8 @@ export interface WriterTopics {
   routeOf(topicId: Uuid, partition: number): Route | undefined
   /** Requests the topic's metadata again. Concurrent calls share a request. */
   refresh(topicId: Uuid): Promise<void>
+  /** The id of the topic that has this name at the broker, if there is one. */
+  idAt(brokerId: number, topic: string): Promise<Uuid | undefined>
   /** The effective value of a topic config. */
   config(topicId: Uuid, key: string): string | null | undefined
   /** Resolves when the topic accepts records without a key. It does so until every partition has resumed compaction. */
@@ -62,7 +64,15 @@ export interface VisibleFillers {
   readonly endOffset: number
 }
 
+export interface FinishOptions {
+  readonly startOffset: number
+  /** The mirror has reached the end of its source, as in a promote. */
+  readonly isCaughtUp?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
 export interface FinishedLog {
+  /** The offset after the last one that was mirrored. Only markers follow it. */
   readonly endOffset: number
   /** Why the log is not an exact copy, if a foreign or misplaced write was found. */
   readonly damage: string | undefined
@@ -75,14 +85,10 @@ export interface ClientAppender extends Appender {
   openForReading(topicId: Uuid, partition: number): Promise<NodeLog>
   /**
    * Ends the mirroring of a partition for good, on every node. It fills an empty log up to `startOffset`, deletes such
-   * fillers, and waits until no request of any node can still be appended. The first call that succeeds must be made
+   * fillers, and makes sure that no batch of any node can still be appended. The first call that succeeds must be made
    * on the partition's owner. After that, any node returns the same result.
    */
-  finish(
-    topicId: Uuid,
-    partition: number,
-    options: { readonly startOffset: number; readonly signal?: AbortSignal | undefined },
-  ): Promise<FinishedLog>
+  finish(topicId: Uuid, partition: number, options: FinishOptions): Promise<FinishedLog>
   /** Any node may call this. It reads the log to find out whether compaction has removed the tombstones. */
   visibleFillers(topicId: Uuid, partition: number): Promise<VisibleFillers | undefined>
   /** Call this while the lease is suspended. Resolves to false if a request of this node may still be appended. */

@@ -68,6 +68,11 @@ export class TopicCache {
     return this.#describe([name])
   }
 
+  /** Asks one broker, and leaves the cache as it is. */
+  async idAt(brokerId: number, name: string): Promise<Uuid | undefined> {
+    return topicOf(await this.#describeAt(brokerId, name))?.topicId
+  }
+
   /** `expected` are topics that have existed, whether or not this node has seen them. */
   async poll(expected: readonly Identity[]): Promise<void> {
     const known = [...this.#byId.values(), ...expected.filter(({ topicId }) => !this.#deleted.has(topicId))]

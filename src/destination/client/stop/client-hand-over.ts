@@ -1,6 +1,6 @@
 /**
- * The handover of client mode. A mirror has none of the source's producers or transactions, so it needs no markers.
- * What matters is that no request of a node can be appended among the records of the clients.
+ * The handover of client mode. A mirror has none of the source's producers or transactions, so none must be ended.
+ * What matters is that no batch of a node can be appended among the records of the clients.
  */
 import { mapAll } from '../../../core/bounded-work.ts'
 import { listed } from '../../../core/listed.ts'
@@ -44,20 +44,21 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
 async function prepare(options: ClientHandOverOptions, request: HandOverRequest): ReturnType<HandOver['prepare']> {
   const { topic, topicId, partitions, startOffsets, phase } = request
   request.assertCoordinator()
-  const finished = await mapAll(partitions, async partition => {
-    const log = await options.calls.finish({ topicId, partition, startOffset: startOffsets[partition] ?? 0 })
-    return warningsOf(`${topic}-${partition}`, log)
-  })
+  const isCaughtUp = request.action === 'promote'
+  const finished = await mapAll(partitions, partition =>
+    options.calls.finish({ topicId, partition, startOffset: startOffsets[partition] ?? 0, isCaughtUp }),
+  )
+  const warnings = finished.flatMap((log, index) => warningsOf(`${topic}-${partitions[index]}`, log))
   await phase.barrier()
   // A stop is refused while there are tombstones, but a node may have written the first one since that check.
   const [logs, tombstones] = await Promise.all([
     finalLogs(options, topicId, partitions),
     tombstonesOf(options, topicId),
   ])
-  await request.recordStopPoints(logs)
+  await request.recordStopPoints(logs.map((log, index) => ({ ...log, mirroredEnd: finished[index]?.endOffset })))
   return {
     endOffsets: new Map(logs.map(({ partition, log }) => [partition, log.state().logEndOffset])),
-    warnings: [...finished.flat(), ...(tombstones === undefined ? [] : [tombstones])],
+    warnings: [...warnings, ...(tombstones === undefined ? [] : [tombstones])],
   }
 }
 

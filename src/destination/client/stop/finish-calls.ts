@@ -4,13 +4,12 @@ import { type Clock, sharedSleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { nodeCallBatches, type SendToNode } from '../../joined/node-call-batches.ts'
-import type { ClientAppender, FinishedLog } from '../append/writer-ports.ts'
+import type { ClientAppender, FinishedLog, FinishOptions } from '../append/writer-ports.ts'
 import type { Membership } from '../members/members.ts'
 
-export interface FinishRequest {
+export interface FinishRequest extends Omit<FinishOptions, 'signal'> {
   readonly topicId: Uuid
   readonly partition: number
-  readonly startOffset: number
 }
 
 export type FinishResult =
@@ -84,12 +83,12 @@ export class FinishCalls {
     this.#closing.abort(new Error('this node is stopping'))
   }
 
-  #run({ topicId, partition, startOffset }: FinishRequest): Promise<FinishResult> {
+  #run({ topicId, partition, startOffset, isCaughtUp }: FinishRequest): Promise<FinishResult> {
     const key = `${topicId} ${partition}`
     const running =
       this.#running.get(key) ??
       this.#options.appender
-        .finish(topicId, partition, { startOffset, signal: this.#closing.signal })
+        .finish(topicId, partition, { startOffset, isCaughtUp, signal: this.#closing.signal })
         .then((log): FinishResult => ({ kind: 'finished', log }), unfinished)
         .finally(() => this.#running.delete(key))
     this.#running.set(key, running)

@@ -21,7 +21,7 @@ export function stopPointOf(
   },
 ): StopPointRecord {
   const { partition, log, report } = of
-  const end = resumeOffset(log, record.startOffsets[partition] ?? 0)
+  const end = of.mirroredEnd ?? resumeOffset(log, record.startOffsets[partition] ?? 0)
   // An abandoned restore may not have truncated this partition. The records above its truncation offset did not come
   // from the source, so the stop point must exclude them.
   const truncation = record.restore?.truncations.find(truncation => truncation.partition === partition)

@@ -94,6 +94,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const prepared = await admin().handOver.prepare({
     topic,
     topicId,
+    action: record.stopping?.action,
     startOffsets,
     partitions,
     recordStopPoints: logs => phase.begin('record stop points').then(() => recordStopPoints(context, id, logs)),

@@ -47,6 +47,7 @@ export class FakePartition {
     if (header.baseOffset !== 0 || header.recordCount !== header.lastOffsetDelta + 1 || isKeyless)
       return { errorCode: ErrorCode.INVALID_RECORD }
     const producer = this.producers.get(header.producerId)
+    if (header.producerEpoch < (producer?.epoch ?? -1)) return { errorCode: ErrorCode.INVALID_PRODUCER_EPOCH }
     const last = producer?.batches.at(-1)
     const duplicate = producer?.batches.find(
       known => known.baseSequence === header.baseSequence && known.recordCount === header.recordCount,

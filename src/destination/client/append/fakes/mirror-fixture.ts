@@ -48,6 +48,8 @@ export class MirrorFixture {
   readonly failures = new Map<number, string>()
   readonly retries: string[] = []
   readonly nodes: FakeNode[] = []
+  /** The id that the brokers have for the topic's name. */
+  topicId = TOPIC_ID
   startOffset = 0
   policy: FillPolicy = { gaps: 'markers', tombstones: false }
   batchBytesMax = 200
@@ -268,6 +270,7 @@ export class MirrorFixture {
         await sleep(this.clock, 5)
         routes = current()
       },
+      idAt: async () => this.topicId,
       config: (_, key) => (key === 'cleanup.policy' ? log.cleanupPolicy : String(this.batchBytesMax)),
       suspendCompaction: async () => {
         suspended ??= log.cleanupPolicy

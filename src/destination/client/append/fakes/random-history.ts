@@ -1,8 +1,11 @@
 /** Mirrors a growing source through a seeded sequence of faults. */
 import type { Fault } from './fake-kafka.ts'
-import { EXPIRATION_MS, LEASE_MS, MirrorFixture, REQUEST_TIMEOUT_MS } from './mirror-fixture.ts'
+import { EXPIRATION_MS, type FakeNode, LEASE_MS, MirrorFixture, REQUEST_TIMEOUT_MS } from './mirror-fixture.ts'
 
 export const PARTITIONS = 2
+
+/** Ends the history while requests are still lost and delayed. */
+type Stop = (fixture: MirrorFixture, owner: FakeNode) => Promise<void>
 
 /**
  * Within the assumptions, a request arrives within the request timeout or never, and only the mirror writes. Beyond
@@ -10,7 +13,7 @@ export const PARTITIONS = 2
  */
 export async function simulate(
   seed: number,
-  { isWithinAssumptions }: { isWithinAssumptions: boolean },
+  { isWithinAssumptions, stop }: { isWithinAssumptions: boolean; stop?: Stop },
 ): Promise<MirrorFixture> {
   const fixture = new MirrorFixture({ seed, partitions: PARTITIONS })
   const { clock, kafka, random } = fixture
@@ -85,6 +88,7 @@ export async function simulate(
     await clock.advance(oneOf(below(20), below(200), below(2 * REQUEST_TIMEOUT_MS)))
     if (random() < 0.6) await oneOf(...events)()
   }
+  if (stop) return await stop(fixture, owner).then(() => fixture)
   kafka.faultOf = () => undefined
   await fixture.caughtUp(owner)
   // Every delayed request arrives, and the idle logs are checked.
