@@ -8,7 +8,7 @@ export interface RecentEntriesOptions<T> {
   readonly max: number
   /** Monotonic milliseconds without a question after which an entry goes. */
   readonly forgetMs: number
-  readonly create: () => T
+  readonly create: (name: string) => T
 }
 
 export class RecentEntries<T> {
@@ -26,7 +26,7 @@ export class RecentEntries<T> {
 
   /** The entry of that name, made if there is none. */
   get(name: string, nowMs: number): T {
-    const value = this.#entries.get(name)?.value ?? this.#options.create()
+    const value = this.#entries.get(name)?.value ?? this.#options.create(name)
     this.#entries.delete(name)
     this.#entries.set(name, { value, requestedMs: nowMs })
     const { max, forgetMs } = this.#options

@@ -1,6 +1,7 @@
 /** Paces the new connections of a node's links to each source broker, and reports a broker that accepts no more. */
 import { abortable } from '../../core/abort.ts'
 import { type Clock, sleep, type Timer } from '../../core/clock.ts'
+import { RecentEntries } from '../../core/recent-entries.ts'
 import { SerialQueue } from '../../core/serial-queue.ts'
 
 /** After a broker has rejected a connection for its rate, it gets one per interval for this long. */
@@ -99,7 +100,12 @@ type RoomListener = (key: string) => boolean
 
 export class BrokerGates {
   readonly #clock: Clock
-  readonly #gates = new Map<string, { readonly gate: BrokerGate; readonly usedMs: number }>()
+  readonly #gates = new RecentEntries({
+    max: Number.POSITIVE_INFINITY,
+    forgetMs: UNUSED_MS_MAX,
+    create: key =>
+      new BrokerGate(this.#clock, () => [...this.#listeners].map(listener => listener(key)).includes(true)),
+  })
   readonly #listeners = new Set<RoomListener>()
 
   constructor(clock: Clock) {
@@ -107,17 +113,7 @@ export class BrokerGates {
   }
 
   of(key: string): BrokerGate {
-    const usedMs = this.#clock.monotonicMs()
-    for (const [other, entry] of this.#gates) {
-      if (usedMs - entry.usedMs < UNUSED_MS_MAX) break
-      this.#gates.delete(other)
-    }
-    const makeRoom = (): boolean => [...this.#listeners].map(listener => listener(key)).includes(true)
-    const gate = this.#gates.get(key)?.gate ?? new BrokerGate(this.#clock, makeRoom)
-    // The map stays in the order of last use.
-    this.#gates.delete(key)
-    this.#gates.set(key, { gate, usedMs })
-    return gate
+    return this.#gates.get(key, this.#clock.monotonicMs())
   }
 
   /** The listener stays until `signal` aborts. */
