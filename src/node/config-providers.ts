@@ -1,6 +1,6 @@
 /** Resolves Kafka's `${provider:[path:]key}` references in a node's properties and in `--command-config` files. */
 
-import { readReferencedFile } from '../client/security/secret-references.ts'
+import { REFERENCE, readReferencedFile } from '../client/security/secret-references.ts'
 import { messageOf } from '../core/errors.ts'
 import { printableLine } from '../core/printable.ts'
 import { brokerConfig } from '../metadata/broker-configs.ts'
@@ -26,9 +26,6 @@ export interface ResolvedConfig {
   /** The messages name the property and the reference, and never a value. */
   readonly failures: readonly { readonly property: string; readonly message: string }[]
 }
-
-/** The grammar of Kafka's ConfigTransformer. */
-const REFERENCE = /\$\{([\w.-]+):(?:([^{}:]*):)?([^{}]*)\}/g
 
 /** Unlike in Kafka, these two providers need no declaration. */
 const DEFAULT_CLASSES: Properties = new Map([
@@ -113,8 +110,6 @@ export function withoutValues(message: string, references: readonly Reference[])
   // A short value, such as a node id, also occurs inside other words and numbers.
   const patterns = [...texts.keys()]
     .sort((a, b) => b.length - a.length)
-    .map(part => (part.length < 12 ? `(?<![\\w.])${escaped(part)}(?!\\.?\\w)` : escaped(part)))
+    .map(part => (part.length < 12 ? `(?<![\\w.])${RegExp.escape(part)}(?!\\.?\\w)` : RegExp.escape(part)))
   return message.replace(new RegExp(patterns.join('|'), 'gi'), part => texts.get(part.toLowerCase()) ?? '[hidden]')
 }
-
-const escaped = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')

@@ -10,7 +10,8 @@ export interface ResolvedText {
   readonly values: readonly string[]
 }
 
-const REFERENCE = /\$\{(file|env):([^{}:]+)(?::([^{}]*))?\}/g
+/** The grammar of Kafka's ConfigTransformer: `${provider:[path:]key}`. */
+export const REFERENCE = /\$\{([\w.-]+):(?:([^{}:]*):)?([^{}]*)\}/g
 const REFERENCES_MAX = 32
 
 /** An error names the reference, and never a value. */
@@ -19,11 +20,14 @@ export async function resolveReferences(
   access: LinkAccess,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ResolvedText> {
-  const found = [...text.matchAll(REFERENCE)]
+  const found = [...text.matchAll(REFERENCE)].flatMap(([reference, provider, path, last = '']) => {
+    const [name, key] = path === undefined ? [last] : [path, last]
+    return (provider === 'file' || provider === 'env') && name !== '' ? { reference, provider, name, key } : []
+  })
   if (found.length > REFERENCES_MAX) throw new Error(`a property has more than ${REFERENCES_MAX} references`)
-  const values: string[] = []
+  const values = new Map<string, string>()
   let length = 0
-  for (const [reference, provider, name = '', key] of found) {
+  for (const { reference, provider, name, key } of found) {
     if (provider === 'env') checkVariable(access, reference, name)
     else await checkFile(access, reference, name)
     const value = provider === 'env' ? environment[name] : await readReferencedFile(name, key, reference)
@@ -31,10 +35,12 @@ export async function resolveReferences(
     length += value.length
     if (length > USER_FILE_BYTES_MAX)
       throw new Error(`the references of a property exceed ${USER_FILE_BYTES_MAX} characters`)
-    values.push(value)
+    values.set(reference, value)
   }
-  let index = 0
-  return { text: text.replace(REFERENCE, () => values[index++] ?? ''), values }
+  return {
+    text: text.replace(REFERENCE, reference => values.get(reference) ?? reference),
+    values: [...values.values()],
+  }
 }
 
 /** The value of `key` in a properties file, or without a key the whole file. */
