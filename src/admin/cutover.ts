@@ -1,21 +1,12 @@
 /** The options of a cutover, and the wait for its end. */
+import type { CutoverSettings } from '../core/cutover-settings.ts'
 import type { CutoverData } from '../rest/schemas/cutover.ts'
 import { type PollOptions, pollUntil } from './poll-until.ts'
 import { selectionBody, type TopicSelection } from './topic-selection.ts'
 
-export interface CutoverOptions {
+export interface CutoverOptions extends CutoverSettings {
   /** The default is all mirrors of the link that are not stopped. */
   readonly topics?: TopicSelection | undefined
-  /** Denies writes at the source with an ACL, instead of waiting for the producers to stop. */
-  readonly blockWrites?: boolean | undefined
-  /** The source's `allow.everyone.if.no.acl.found`. Required to block a topic that has no ACL. */
-  readonly sourceAllowsEveryone?: boolean | undefined
-  /** Warnings also make the link not ready. */
-  readonly strict?: boolean | undefined
-  readonly maxLagMs?: number | undefined
-  readonly quietPeriodMs?: number | undefined
-  /** The node rolls the cutover back unless its promote is decided within this time. */
-  readonly timeoutMs?: number | undefined
 }
 
 export const cutoverBody = (options: CutoverOptions): object => ({

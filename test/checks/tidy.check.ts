@@ -26,7 +26,7 @@ const LAYERS: Record<string, readonly string[]> = {
   destination: ['core', 'protocol', 'network', 'client', 'metadata', 'replica', 'coordinator', 'link/ports/index.ts'],
   tunnel: ['core', 'protocol', 'network', 'client', 'source/source-apis.ts', 'link/ports/index.ts'],
   rest: ['core', 'link/index.ts', 'link/api/engine-api.ts'],
-  admin: ['core/address-attempt.ts', 'core/mirror-actions.ts', 'rest/schemas'],
+  admin: ['core/address-attempt.ts', 'core/cutover-settings.ts', 'core/mirror-actions.ts', 'rest/schemas'],
   cli: ['core', 'admin', 'protocol/batches', 'rest/schemas'],
   demo: ['core', 'protocol', 'network', 'client', 'admin', 'rest/schemas'],
   'kill-switch': [

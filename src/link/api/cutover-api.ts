@@ -1,4 +1,5 @@
 /** Cutovers and readiness reports as REST sees them. Part of the engine's API. */
+import type { CutoverSettings } from '../../core/cutover-settings.ts'
 import type { MirrorSelection } from './statuses.ts'
 
 export const cutoverStates = [
@@ -69,16 +70,8 @@ export interface CutoverRecord {
   readonly warnings: readonly string[]
 }
 
-export interface CutoverRequest {
+export interface CutoverRequest extends CutoverSettings {
   readonly selection: MirrorSelection
-  readonly blockWrites?: boolean | undefined
-  /** The source's allow.everyone.if.no.acl.found, which Kafka does not report. */
-  readonly sourceAllowsEveryone?: boolean | undefined
-  /** Warnings also make the link not ready. */
-  readonly strict?: boolean | undefined
-  readonly maxLagMs?: number | undefined
-  readonly quietPeriodMs?: number | undefined
-  readonly timeoutMs?: number | undefined
 }
 
 export interface Finding {

@@ -1,4 +1,5 @@
 /** The API that the link engine offers to REST: requests and views. Names follow the REST fields. */
+import type { GroupSyncState } from '../../core/link-states.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { RateLimit } from '../ports/index.ts'
@@ -11,6 +12,7 @@ import type { SourceTopicsApi } from './source-topics-api.ts'
 import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './statuses.ts'
 import type { VerificationsApi } from './verification-api.ts'
 
+export type { GroupSyncState } from '../../core/link-states.ts'
 export type { LinkCheck } from './check-list.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
 export { cutoverStates } from './cutover-api.ts'
@@ -428,24 +430,6 @@ export interface GroupOffsetView {
   readonly state: GroupSyncState
   readonly reason: string | null
 }
-
-export type GroupSyncState =
-  /** This cluster holds the offset and the metadata of the source's commit, and the sync is running. */
-  | 'SYNCED'
-  /** The commit is not confirmed: the sync is not running, or the commit has changed at this cluster. */
-  | 'STALE'
-  /** The source's offset is outside the mirror's log, so this cluster holds the nearest one. */
-  | 'CLAMPED'
-  /** This cluster holds the offset, but refused the metadata. */
-  | 'INCOMPLETE'
-  /** The topic was promoted or failed over. */
-  | 'STOPPED'
-  | 'SYNCED_BY_PEER'
-  | 'IN_USE'
-  | 'CONFLICT'
-  | 'WAITING'
-  | 'OTHER_TYPE'
-  | 'FAILED'
 
 /** One group's offsets in one topic, summarized over the partitions. */
 export type GroupOffsetAge = Pick<GroupOffsetView, 'group' | 'state' | 'reason' | 'ageMs'>

@@ -1,24 +1,10 @@
 /** The states in responses, as literal types for clients. */
 import { type TStringOptions, type TUnsafe, Type } from 'typebox'
 
+export type { GroupSyncState, LinkState } from '../../core/link-states.ts'
 export type { MirrorStatus } from '../../core/mirror-states.ts'
 
-export type LinkState = 'ACTIVE' | 'FAILED' | 'UNAVAILABLE' | 'PAUSED' | 'UNKNOWN'
-
 export type Health = 'HEALTHY' | 'DEGRADED' | 'UNHEALTHY' | 'UNKNOWN' | 'INACTIVE'
-
-export type GroupSyncState =
-  | 'SYNCED'
-  | 'STALE'
-  | 'CLAMPED'
-  | 'INCOMPLETE'
-  | 'STOPPED'
-  | 'SYNCED_BY_PEER'
-  | 'IN_USE'
-  | 'CONFLICT'
-  | 'WAITING'
-  | 'OTHER_TYPE'
-  | 'FAILED'
 
 export type VerificationState = 'RUNNING' | 'COMPLETED' | 'CANCELLED'
 export type VerificationOutcome = 'EQUAL' | 'DIFFERENT' | 'INCOMPLETE'

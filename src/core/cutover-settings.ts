@@ -1,0 +1,13 @@
+/** The options of a cutover that the engine and the admin client share. */
+export interface CutoverSettings {
+  /** Denies writes at the source with an ACL, instead of waiting for the producers to stop. */
+  readonly blockWrites?: boolean | undefined
+  /** The source's `allow.everyone.if.no.acl.found`. Required to block a topic that has no ACL. */
+  readonly sourceAllowsEveryone?: boolean | undefined
+  /** Warnings also make the link not ready. */
+  readonly strict?: boolean | undefined
+  readonly maxLagMs?: number | undefined
+  readonly quietPeriodMs?: number | undefined
+  /** The node rolls the cutover back unless its promote is decided within this time. */
+  readonly timeoutMs?: number | undefined
+}
