@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util'
 import { commitOfBuild } from '../src/node/version.ts'
 import { missingForSuites } from '../test/support/requirements.ts'
 import {
+  addedSeconds,
   allSuites,
   chooseGroup,
   fileOf,
@@ -122,7 +123,7 @@ function chosenGroup(): number {
 
 function describeGroup(number: number): string {
   const names = groups[number - 1] ?? []
-  return `LOCKSTEP_ROTATION=${number} of ${groups.length}, about ${totalSeconds(names)} s: ${names.join(', ')}`
+  return `LOCKSTEP_ROTATION=${number} of ${groups.length}, about ${addedSeconds(names)} s more: ${names.join(', ')}`
 }
 
 function listing(): string[] {
@@ -147,7 +148,7 @@ async function runInProcess(stage: string, patterns: readonly string[], timeout:
 
 /** The output of a suite that runs beside others is held back until the suite ends, so that it stays together. */
 async function runSuite(suite: PlannedSuite): Promise<void> {
-  const { tests, env } = suite.short ?? {}
+  const { tests, without, env } = suite.short ?? {}
   const label = labelOf(suite)
   const suiteStartedMs = performance.now()
   diagnostic(`${label} starts at ${Math.round((suiteStartedMs - startedMs) / 1000)} s`)
@@ -159,6 +160,7 @@ async function runSuite(suite: PlannedSuite): Promise<void> {
     // A process that a failed test left behind would keep its suite, and the whole run, from ever ending.
     forceExit: true,
     ...(tests && { testNamePatterns: [tests] }),
+    ...(without && { testSkipPatterns: [without] }),
     ...(env && { execArgv: [`--import=data:text/javascript,${setEnv}`] }),
   })
   const held: TestEvent[] = []

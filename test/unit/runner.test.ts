@@ -3,6 +3,7 @@ import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import {
+  addedSeconds,
   allSuites,
   chooseGroup,
   labelOf,
@@ -35,7 +36,12 @@ test('the plan names only suites that exist, and every rotating suite has an exp
 
 test('every rotating suite is in exactly one group, and groups keep to the time budget', () => {
   deepStrictEqual(groups.flat().sort(), [...new Set(ROTATING)].sort())
-  for (const group of groups) ok(group.length === 1 || totalSeconds(group) <= ROTATION_SECONDS_MAX, group.join())
+  for (const group of groups) ok(group.length === 1 || addedSeconds(group) <= ROTATION_SECONDS_MAX, group.join())
+})
+
+test('a group adds the time of its suites, less that of their short forms', () => {
+  const secondsWith = (group: readonly string[]): number => totalSeconds(suitesOfCi(group).map(labelOf))
+  for (const group of groups) strictEqual(addedSeconds(group), secondsWith(group) - secondsWith([]))
 })
 
 test('a commit always gets the same group, and commits spread over all groups', () => {

@@ -8,6 +8,8 @@ import { secondsOf } from './suite-seconds.ts'
 export interface ShortForm {
   /** Selects tests by name. Default: all of them. */
   readonly tests?: RegExp
+  /** Leaves out tests by name, at any depth. No remaining test may depend on what they do. */
+  readonly without?: RegExp
   readonly env?: Readonly<Record<string, string>>
 }
 
@@ -28,18 +30,41 @@ export const QUICK_SET: readonly string[] = [
   'storage/faults',
 ]
 
-/** Each subject of the rotation has an entry here, except the cutover, whose short form is `failover/migration`. */
+/** Each subject of the rotation has an entry here, or a suite that does not rotate. */
 export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'broker/broker-crashes': { env: { LOCKSTEP_ROUNDS: '3' } },
+  'distribution/runbooks': { without: /at an open source/ },
   'failback/failback': { tests: /a source is lost under load/ },
   'failback/failback-joined': { tests: /a source is lost under load/ },
+  'failback/joined-restore': { tests: /a topic of Java brokers is cut/ },
+  'failback/joined-reverse': { without: /killed at which step/ },
+  'failover/cutover': { without: /SYNCED only while/ },
+  'failover/degraded-handover': {
+    without: /death of the coordinator|a node and a broker are down|after the kill switch/,
+  },
+  'failover/joined-failover': {
+    without: /survives a broker restart|Lockstep's own topics|a replacement node|although the Kafka leader/,
+  },
+  'failover/migration': { without: /^joined: / },
   'failover/rehearsals': { tests: /a migration of everything/ },
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
+  'joined/joined-lifecycle': { without: /SIGTERM hands|a Java broker is shut down/ },
   'joined/joined-many-partitions': { env: { LOCKSTEP_JOINED_PARTITIONS: '100' } },
+  'joined/joined-outages': { tests: /nodes that the brokers cannot reach|a node takes over although/ },
+  'joined/joined-peers': { without: /either node is killed/ },
+  'joined/joined-recovery': { without: /whose only node is dead/ },
   'joined/joined-rolling': { tests: /restarted one by one/, env: { LOCKSTEP_ROUNDS: '1' } },
+  'joined/mirror-joined': {
+    without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
+  },
   'mirroring/kill-loop': { tests: /killed again and again/, env: { LOCKSTEP_ROUNDS: '3' } },
   'mirroring/shapes-joined-kafka-3': { tests: /a chain of three clusters/ },
+  'simulation/peers-simulation': { env: { SEEDS: '30' } },
   'sources/old-sources': { tests: /Kafka 2\.1\.1/ },
+  'sources/slow-line': { without: /delete\.retention\.ms=100/ },
+  'sources/source-brokers': { env: { LOCKSTEP_ROUNDS: '1' } },
+  'sources/source-incidents': { without: /longer than every timeout/ },
+  'storage/kafka-cleaner': { without: /^Kafka 3\./ },
 }
 
 /** Long runs, and repeats of a suite with another Kafka version or mode. CI runs one group of them per commit. */
@@ -117,8 +142,8 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'web-ui/ui',
 ]
 
-/** The expected time of one group of the rotation. A suite that is longer forms a group by itself. */
-export const ROTATION_SECONDS_MAX = 330
+/** The time that one group of the rotation may add to a run. A suite that adds more forms a group by itself. */
+export const ROTATION_SECONDS_MAX = 300
 
 export const fileOf = (name: string): string => `test/suites/${name}.suite.ts`
 
@@ -126,6 +151,11 @@ export const labelOf = ({ name, short }: PlannedSuite): string => (short ? `${na
 
 export const totalSeconds = (labels: readonly string[]): number =>
   labels.reduce((sum, label) => sum + secondsOf(label), 0)
+
+/** What these rotating suites add to a run, in which they replace their short forms. */
+export const addedSeconds = (names: readonly string[]): number =>
+  totalSeconds(names) -
+  totalSeconds(names.filter(name => name in SHORT_FORMS).map(name => labelOf({ name, short: {} })))
 
 export function allSuites(): string[] {
   const files = globSync(fileOf('*/*'), { cwd: repositoryRoot })
@@ -135,8 +165,8 @@ export function allSuites(): string[] {
 /** Every rotating suite is in exactly one group, so each of them runs equally often. */
 export function rotationGroups(): string[][] {
   const groups: string[][] = []
-  for (const { name } of longestFirst(ROTATING.map(name => ({ name })))) {
-    const group = groups.find(names => totalSeconds([...names, name]) <= ROTATION_SECONDS_MAX)
+  for (const name of ROTATING.toSorted((a, b) => addedSeconds([b]) - addedSeconds([a]))) {
+    const group = groups.find(names => addedSeconds([...names, name]) <= ROTATION_SECONDS_MAX)
     if (group) group.push(name)
     else groups.push([name])
   }
