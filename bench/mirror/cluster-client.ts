@@ -51,6 +51,10 @@ export class ClusterClient {
     return new ClusterClient(connection)
   }
 
+  /** For the requests that have no method here. */
+  readonly send: BrokerConnection['send'] = (api, request, options) => this.#connection.send(api, request, options)
+  readonly versionFor: BrokerConnection['versionFor'] = (apiKey, range) => this.#connection.versionFor(apiKey, range)
+
   /** With one replica, or as assigned. Resolves when every partition is led, and led here unless it is assigned. */
   async createTopic(name: string, partitions: number, assignment?: Assignment): Promise<void> {
     const assignments = assignment?.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: [...brokerIds] }))

@@ -1,0 +1,144 @@
+/** The processes of the client mode benchmark: a source, a destination of one broker, and a fresh node for each copy. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { DeleteTopicsApi } from '../../src/protocol/messages/20-delete-topics.ts'
+import { eventually } from '../../test/support/eventually.ts'
+import type { Line } from '../../test/support/hostile/slow-line.ts'
+import { LockstepNode } from '../../test/support/lockstep-process.ts'
+import type { Opened } from '../../test/support/opened.ts'
+import { startDistantSource } from '../../test/support/scenarios/distant-source.ts'
+import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
+import { fillTopic } from '../mirror/backlog.ts'
+import type { ClusterClient } from '../mirror/cluster-client.ts'
+import { mirrorTopic, type Source } from '../mirror/lockstep-side.ts'
+import { type Stretch, topSelfTimes } from '../mirror/profile.ts'
+
+/** A row of the final table. */
+export type Result = readonly [measure: string, result: string, target?: string, isMet?: boolean]
+
+export interface SiteOptions {
+  /** The line before the source's second listener. */
+  readonly line: Line
+  readonly destinationRttMs: number
+  /** Of each codec. */
+  readonly warmUpBytes: number
+  readonly profile: boolean
+}
+
+type Cluster = Awaited<ReturnType<typeof startDistantSource>>
+
+/** The tests' brokers run without the optimizing compiler. */
+const BROKER_JVM = ['-Xms1g', '-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
+const BROKER_PROPERTIES = { 'broker.session.timeout.ms': '60000', 'log.segment.delete.delay.ms': '0' }
+const PROFILE_ROWS = 20
+
+export class Site {
+  readonly source: Cluster
+  readonly destination: Cluster
+  /** The source on loopback. `source` itself is behind the line. */
+  readonly near: Source
+  /** Where nodes and MirrorMaker reach the destination. */
+  readonly bootstrap: string
+  readonly #secretKeyFile: string
+  readonly #isProfiled: boolean
+  #serial = 0
+  #stretches = new Map<string, Stretch>()
+
+  private constructor(source: Cluster, destination: Cluster, options: SiteOptions & { secretKeyFile: string }) {
+    this.source = source
+    this.destination = destination
+    this.near = { bootstrap: source.cluster.bootstrap, clusterId: source.clusterId }
+    this.bootstrap = options.destinationRttMs > 0 ? destination.bootstrap : destination.cluster.bootstrap
+    this.#secretKeyFile = options.secretKeyFile
+    this.#isProfiled = options.profile
+  }
+
+  static async start(opened: Opened, options: SiteOptions): Promise<Site> {
+    const start = (line: Line) =>
+      startDistantSource(opened, line, {
+        jvmArguments: BROKER_JVM,
+        properties: { ...BROKER_PROPERTIES, 'message.max.bytes': '1048588' },
+      })
+    const starts = [
+      start(options.line),
+      start({ roundTripMs: options.destinationRttMs, bytesPerSecond: 1e10 }),
+    ] as const
+    await Promise.allSettled(starts)
+    const [source, destination] = await Promise.all(starts)
+    // Otherwise the first copy would pay for compiling the broker's write path.
+    for (const compression of ['none', 'lz4'] as const) {
+      const size = { partitions: 1, recordsPerBatch: 16, bytes: options.warmUpBytes, compression }
+      await fillTopic(destination.client, `warm-up-${compression}`, size)
+    }
+    return new Site(source, destination, { ...options, secretKeyFile: await writeSecretKey(opened) })
+  }
+
+  /** A name that no other case or copy has. */
+  unique(stem: string): string {
+    return `${stem}-${++this.#serial}`
+  }
+
+  /** Mirrors a topic through a link of its own, and resolves to the mirror's name. */
+  mirror(node: LockstepNode, topic: string, source: Source = this.near): Promise<string> {
+    return eventually(() => mirrorTopic(node, source, { topic, run: ++this.#serial }), { intervalMs: 500 })
+  }
+
+  /** Runs `work` with a fresh node. Its links are deleted afterwards, so that the next node does not inherit them. */
+  async withNode<T>(work: (node: LockstepNode) => Promise<T>, properties: Record<string, string> = {}): Promise<T> {
+    const folder = await mkdtemp(join(tmpdir(), 'lockstep-bench-profile-'))
+    this.#stretches = new Map()
+    const node = await LockstepNode.start({
+      clusterId: this.destination.clusterId,
+      properties: {
+        'destination.bootstrap.servers': this.bootstrap,
+        'lockstep.secret.key.file': this.#secretKeyFile,
+        ...properties,
+      },
+      env: this.#isProfiled ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}` } : {},
+    })
+    try {
+      const result = await work(node)
+      const { data } = (await node.rest.call('GET', '/links')) as { data: { link_name: string }[] }
+      for (const { link_name } of data)
+        await eventually(() => node.rest.call('DELETE', `/links/${link_name}?force=true`))
+      await node.stop()
+      if (this.#isProfiled) await this.#printProfiles(folder)
+      return result
+    } catch (error) {
+      console.error(node.output.slice(-8000))
+      throw error
+    } finally {
+      await node.close()
+      await rm(folder, { recursive: true, force: true })
+    }
+  }
+
+  /** Names a part of the current node's life for `--profile`. */
+  profile(name: string, stretch: Stretch): void {
+    this.#stretches.set(name, stretch)
+  }
+
+  /** Resolves to the seconds that `work` took. */
+  async timed(name: string, work: () => Promise<unknown>): Promise<number> {
+    const nowUs = (): number => Number(process.hrtime.bigint() / 1000n)
+    const beganUs = nowUs()
+    await work()
+    const endedUs = nowUs()
+    this.profile(name, { beganUs, endedUs })
+    return (endedUs - beganUs) / 1e6
+  }
+
+  async #printProfiles(folder: string): Promise<void> {
+    for (const [name, stretch] of this.#stretches) {
+      console.log(`Profile of ${name}:`)
+      for (const { where, share } of (await topSelfTimes(folder, [stretch])).slice(0, PROFILE_ROWS))
+        console.log(`${(100 * share).toFixed(1).padStart(6)}% ${where}`)
+    }
+  }
+}
+
+/** Keeps the data of one case from being written to disk during the next. */
+export async function deleteTopics(client: ClusterClient, topicNames: string[]): Promise<void> {
+  await client.send(DeleteTopicsApi, { topicNames, topics: [], timeoutMs: 30_000 }, { version: 5 })
+}
