@@ -59,6 +59,7 @@ export function buildBatch(input: BatchInput): Buffer {
     maxTimestamp: input.logAppendTime ?? maxTimestampOf(input),
     lastOffsetDelta,
   })
+  batch.writeUInt32BE(crc32c(batch.subarray(CRC_COVERS_FROM)), at.crc)
   return batch
 }
 
@@ -110,6 +111,7 @@ function maxTimestampOf(input: BatchInput): bigint {
   return max
 }
 
+/** Writes every field but the CRC. */
 export function writeHeader(
   batch: Buffer,
   input: Omit<BatchInput, 'records'> & { readonly records: { readonly length: number } },
@@ -127,5 +129,4 @@ export function writeHeader(
   batch.writeInt16BE(input.producerEpoch ?? NO_PRODUCER_EPOCH, at.producerEpoch)
   batch.writeInt32BE(input.baseSequence ?? NO_SEQUENCE, at.baseSequence)
   batch.writeInt32BE(input.records.length, at.recordCount)
-  batch.writeUInt32BE(crc32c(batch.subarray(CRC_COVERS_FROM)), at.crc)
 }

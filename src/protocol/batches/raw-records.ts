@@ -1,7 +1,7 @@
 /** Records with their key, value and headers left encoded, so that moving or comparing them cannot change a byte. */
 import { BatchError } from './batch-error.ts'
 import { type BatchHeader, type Compression, compressionNames, usesLogAppendTime } from './batch-header.ts'
-import { HEADER_BYTES } from './batch-layout.ts'
+import { at, HEADER_BYTES } from './batch-layout.ts'
 import { withRoomForHeader, writeHeader } from './build-batch.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { plainRecordBytes } from './records-of.ts'
@@ -40,13 +40,20 @@ export function* rawRecordsIn(buffer: Buffer, header: BatchHeader): Generator<Ra
 const invalid = ({ baseOffset, lastOffset }: BatchHeader, what: string): BatchError =>
   new BatchError('invalid-records', `the batch of offsets ${baseOffset} to ${lastOffset} has ${what}`)
 
-/** Builds a CreateTime batch without a producer id, with these records at consecutive offsets from 0. */
-export function buildRawBatch(records: readonly RawRecord[], compression: Compression): Buffer {
+/**
+ * Builds a CreateTime batch with these records at consecutive offsets from 0. The caller adds the producer and then the
+ * CRC, which is 0 until then.
+ */
+export function buildRawBatch(
+  records: readonly RawRecord[],
+  compression: Compression,
+  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+): Buffer {
   const baseTimestamp = records[0]?.timestamp ?? -1n
   let maxTimestamp = baseTimestamp
   let bytesMax = HEADER_BYTES
   for (const { content } of records) bytesMax += RECORD_OVERHEAD_BYTES_MAX + content.length
-  const plain = Buffer.allocUnsafe(bytesMax)
+  const plain = allocate(bytesMax)
   let position = HEADER_BYTES
   let offsetDelta = 0
   for (const { timestamp, content } of records) {
@@ -62,5 +69,6 @@ export function buildRawBatch(records: readonly RawRecord[], compression: Compre
   const batch = withRoomForHeader(plain.subarray(0, position), compression, undefined)
   const attributes = compressionNames.indexOf(compression)
   writeHeader(batch, { records }, { attributes, baseTimestamp, maxTimestamp, lastOffsetDelta: records.length - 1 })
+  batch.writeUInt32BE(0, at.crc)
   return batch
 }

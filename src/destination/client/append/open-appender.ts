@@ -10,6 +10,7 @@ import { ProducerIds } from './producer-ids.ts'
 import { StartFill } from './start-fill.ts'
 import { StoredFacts } from './stored-facts.ts'
 import { visibleFillers } from './visible-fillers.ts'
+import { WritePlanner } from './write-planner.ts'
 import { WriteRequests } from './write-requests.ts'
 import type {
   ClientAppender,
@@ -50,6 +51,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     requests,
     requestTimeoutMs: client.options.settings.requestTimeoutMs,
     producerIdExpirationMs: options.producerIdExpirationMs ?? PRODUCER_ID_EXPIRATION_MS,
+    planner: new WritePlanner(clock),
     producerIds: new ProducerIds(client.pool),
     markerPace: new BrokerPace(clock, options.markersPerSecond ?? MARKERS_PER_SECOND),
     startFill: new StartFill(clock, new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),

@@ -6,7 +6,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState } from '../../../link/ports/index.ts'
 import { BatchError } from '../../../protocol/batches/batch-error.ts'
 import { tombstoneFillers } from '../records/fillers.ts'
-import { type BatchWrite, type GapWrite, type PlannedWrite, planWrites } from '../records/plan-writes.ts'
+import type { BatchWrite, GapWrite, PlannedWrite } from '../records/plan-writes.ts'
 import { EmptyTransactions, type EmptyTransactionsOptions } from './empty-transactions.ts'
 import { GapMarkers, type GapMarkersOptions } from './gap-markers.ts'
 import { KeylessRecords } from './keyless-records.ts'
@@ -14,6 +14,7 @@ import { ReplicatedLog, stateOf } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
 import { damageOf, isFatal, LogDamaged, WriteRefused } from './write-failures.ts'
+import type { WritePlanner } from './write-planner.ts'
 import { MARKERS_MAX } from './write-requests.ts'
 import type { FillPolicy, FinishedLog, FinishOptions, WriterTopics } from './writer-ports.ts'
 
@@ -21,6 +22,7 @@ export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransact
   readonly topics: WriterTopics
   readonly fillPolicy: (topicId: Uuid) => FillPolicy
   readonly startFill: StartFill
+  readonly planner: WritePlanner
 }
 
 /** Kafka's default `max.message.bytes`. */
@@ -105,8 +107,9 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
         const { end } = this.#cursor
         if (end !== fromOffset) throw new Error(`the log ends at offset ${end}, not at ${fromOffset}`)
         const batchBytesMax = this.#batchBytesMax()
-        const writes = planWrites(batches, { fromOffset, nextOffset, batchBytesMax })
-        await this.#write(writes, supervisor).catch(error => this.#keyless.rethrow(error))
+        await this.#options.planner.plan(batches, { fromOffset, nextOffset, batchBytesMax }, writes =>
+          this.#write(writes, supervisor).catch(error => this.#keyless.rethrow(error)),
+        )
       })
       return { kind: 'appended' }
     } catch (error) {
@@ -244,7 +247,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (writes[0]?.kind === 'gap') await this.#enterGap(supervisor)
     let run: Iterable<BatchWrite>[] = []
     const flush = async () => {
-      if (run.length > 0) await cursor.produce(concatenated(run), { isFiller: false, signal: supervisor?.signal })
+      const produce = () => cursor.produce(concatenated(run), { isFiller: false, signal: supervisor?.signal })
+      if (run.length > 0) await this.#options.planner.timed(run.length, produce)
       run = []
     }
     for (const [index, write] of writes.entries()) {

@@ -45,6 +45,10 @@ export interface PlanOptions {
   /** The offset at which the log must end. By default it ends with the last batch. */
   readonly nextOffset?: number | undefined
   readonly batchBytesMax: number
+  /** The time that each further batch waits for the destination. It pays for merging larger batches. Default: 0. */
+  readonly batchMs?: number | undefined
+  /** Provides the memory of re-encoded batches. Default: fresh memory. */
+  readonly allocate?: ((bytes: number) => Buffer) | undefined
 }
 
 /**
@@ -53,6 +57,14 @@ export interface PlanOptions {
  */
 const SMALL_PLAIN_BYTES = 64 * 1024
 const SMALL_COMPRESSED_BYTES = 2 * 1024
+/** The fetched bytes that are merged in a millisecond of CPU time, which includes decompressing and compressing. */
+const MERGED_BYTES_PER_MS: Readonly<Record<Compression, number>> = {
+  none: 1_000_000,
+  lz4: 100_000,
+  snappy: 100_000,
+  zstd: 30_000,
+  gzip: 8000,
+}
 
 /**
  * Plans verified, committed data batches. The writes cover every offset from `fromOffset` on exactly once, in order,
@@ -72,7 +84,7 @@ export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[
     left !== undefined &&
     right !== undefined &&
     left.lastOffset + 1 === right.baseOffset &&
-    [left, right].every(header => isSmall(header, batchBytesMax) || !isUsable(header))
+    [left, right].every(header => isSmall(header, options) || !isUsable(header))
 
   const plan = new Plan(options)
   for (const [index, header] of headers.entries()) {
@@ -87,8 +99,11 @@ export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[
   return plan.endAt(options.nextOffset ?? Math.max(fromOffset, (all.at(-1)?.lastOffset ?? -1) + 1))
 }
 
-function isSmall(header: BatchHeader, batchBytesMax: number): boolean {
-  const limit = compressionOf(header) === 'none' ? SMALL_PLAIN_BYTES : SMALL_COMPRESSED_BYTES
+function isSmall(header: BatchHeader, { batchBytesMax, batchMs = 0 }: PlanOptions): boolean {
+  const compression = compressionOf(header)
+  // Merging must save at least half of the time.
+  const worthBytes = (batchMs * MERGED_BYTES_PER_MS[compression]) / 2
+  const limit = Math.max(worthBytes, compression === 'none' ? SMALL_PLAIN_BYTES : SMALL_COMPRESSED_BYTES)
   return header.sizeBytes < Math.min(limit, batchBytesMax / 2)
 }
 
@@ -96,13 +111,15 @@ function isSmall(header: BatchHeader, batchBytesMax: number): boolean {
 class Plan {
   readonly #writes: PlannedWrite[] = []
   readonly #batchBytesMax: number
+  readonly #allocate: PlanOptions['allocate']
   /** The offset after the last write. */
   #end: number
   #run: RawRecord[] = []
   #runBytes = HEADER_BYTES
   #compression: Compression = 'none'
 
-  constructor({ fromOffset, batchBytesMax }: PlanOptions) {
+  constructor({ fromOffset, batchBytesMax, allocate }: PlanOptions) {
+    this.#allocate = allocate
     this.#end = fromOffset
     this.#batchBytesMax = batchBytesMax
   }
@@ -132,7 +149,7 @@ class Plan {
 
   #closeRun(): void {
     if (this.#run.length === 0) return
-    const bytes = buildRawBatch(this.#run, this.#compression)
+    const bytes = buildRawBatch(this.#run, this.#compression, this.#allocate)
     // A codec can enlarge its input. The run was sized to fit without one.
     this.#push(bytes.length > this.#runBytes ? buildRawBatch(this.#run, 'none') : bytes, this.#run.length)
     this.#run = []
