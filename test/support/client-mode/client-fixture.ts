@@ -37,6 +37,8 @@ export interface ClientFixtureOptions {
   readonly isSourceSecured?: boolean
   /** The destination's ACLs, except for those of the nodes. Default: `app` may read and write every topic. */
   readonly applicationPermissions?: readonly Acl[]
+  readonly sourceProperties?: Readonly<Record<string, string>>
+  readonly destinationProperties?: Readonly<Record<string, string>>
 }
 
 export interface ClientFixture {
@@ -50,7 +52,7 @@ export interface ClientFixture {
   readonly application: TopicSide
   /** The file of a node that authenticates as `user`, except for `rest.listeners`. */
   readonly propertiesOf: (user: 'lockstep' | 'peer') => Record<string, string>
-  readonly startNode: () => Promise<LockstepNode>
+  readonly startNode: (properties?: Readonly<Record<string, string>>) => Promise<LockstepNode>
   /** The mirrors that are not healthy and the recent output of every process, for the message of a failed test. */
   readonly diagnosis: () => Promise<string>
   readonly close: () => Promise<void>
@@ -80,11 +82,12 @@ async function start(opened: Opened, options: ClientFixtureOptions): Promise<Cli
         'offsets.topic.replication.factor': '3',
         'transaction.state.log.replication.factor': '3',
         'min.insync.replicas': '2',
+        ...options.destinationProperties,
       },
     }),
     KafkaCluster.start({
       version: '4.3.1',
-      properties: { ...eagerCleaner, ...(isSourceSecured && securityOf('broker')) },
+      properties: { ...eagerCleaner, ...(isSourceSecured && securityOf('broker')), ...options.sourceProperties },
     }),
     JavaDriver.start({ version: '4.3.1' }),
   ])
@@ -106,8 +109,8 @@ async function start(opened: Opened, options: ClientFixtureOptions): Promise<Cli
     here,
     application: new TopicSide(driver, { bootstrap, dataDirectory, auth: authOf('app') }),
     propertiesOf,
-    async startNode() {
-      const properties = propertiesOf('lockstep')
+    async startNode(more) {
+      const properties = { ...propertiesOf('lockstep'), ...more }
       const node = await opened.add(LockstepNode.start({ root, clusterId: cluster.clusterId, properties }))
       nodes.push(node)
       return node
