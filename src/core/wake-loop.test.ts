@@ -1,3 +1,4 @@
+/** Wake-ups that arrive before, during and right after a run. */
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { WakeLoop } from './wake-loop.ts'
