@@ -4,11 +4,12 @@ import { randomUuid, type Uuid } from '../../../core/uuid.ts'
 import { type GroupNode, ownerAmong } from './assignment.ts'
 import { Listeners } from './listeners.ts'
 import type { Drain, Membership, Store, Tenure } from './members.ts'
+import { awaitPredecessor, type PredecessorOptions } from './predecessor.ts'
 import { Refused } from './refusals.ts'
 import { type Roster, RosterWriter, type RosterWriterOptions, recordDeparture, rosterIn } from './roster.ts'
 import { within } from './time-limit.ts'
 
-export interface GroupMembershipOptions extends RosterWriterOptions {
+export interface GroupMembershipOptions extends RosterWriterOptions, PredecessorOptions {
   readonly store: Store
 }
 
@@ -34,7 +35,7 @@ export class GroupMembership implements Membership {
   #storedAssignmentId: string | undefined
   /** True if writers may have sent requests since the last drain. */
   #needsDrain = false
-  #isClosing = false
+  readonly #closing = new AbortController()
   #seen = ''
 
   constructor(options: GroupMembershipOptions) {
@@ -128,7 +129,10 @@ export class GroupMembership implements Membership {
       else if (this.#isClosing) leased.reject(new Error('this node is stopping'))
     })
     this.#restUrl = restUrl
+    // Two leases are longer than a session.
+    const vacated = awaitPredecessor(this.#options, { waitMs: 2 * this.leaseMs, signal: this.#closing.signal })
     group.start(async () => {
+      await vacated
       await this.#drain()
       return this.#node
     })
@@ -138,7 +142,7 @@ export class GroupMembership implements Membership {
   /** Ends the lease for good. The caller then leaves the group. */
   async depart(): Promise<void> {
     const { store, clock, logger } = this.#options
-    this.#isClosing = true
+    this.#closing.abort()
     this.#update()
     if (!this.#roster) return
     await this.#drain()
@@ -146,6 +150,10 @@ export class GroupMembership implements Membership {
     await within(recorded, clock, DRAIN_TIMEOUT * this.leaseMs, () => 'timed out').catch(error =>
       logger.warn('the next owners of its partitions will treat this node as lost', { error: messageOf(error) }),
     )
+  }
+
+  get #isClosing(): boolean {
+    return this.#closing.signal.aborted
   }
 
   get #nodes(): readonly GroupNode[] {
