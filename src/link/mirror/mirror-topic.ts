@@ -13,6 +13,7 @@ import type { StateJournal } from '../state/state-journal.ts'
 import { withHistory } from '../state/transition.ts'
 import type { AuditQueue } from './gaps/audit-queue.ts'
 import { type Compaction, compactionOf, stricterOf } from './gaps/compaction.ts'
+import type { AuditedCopies } from './gaps/log-scan.ts'
 import { MirrorPartition, type MirrorSettings, type PartitionOwner } from './mirror-partition.ts'
 import { divergenceFrom } from './partition/compare-batches.ts'
 import { EpochLedger } from './partition/epoch-ledger.ts'
@@ -154,7 +155,6 @@ export class MirrorTopic {
     const { record, source, destination, clock, random } = this.#options
     const { sourceTopic } = record
     const { partition } = metrics
-    const { comparison } = destination.appender
     return new PartitionPipeline({
       sourceTopic,
       startOffset,
@@ -162,8 +162,7 @@ export class MirrorTopic {
       fetcher: source.fetcher,
       openLog: () => destination.appender.open(record.topicId, partition),
       sink: (log, signal) => this.#sink(metrics, log, signal),
-      compareTail: (log, fromOffset, signal) =>
-        divergenceFrom({ source, sourceTopic, partition, log, comparison, signal }, fromOffset),
+      compareTail: (log, fromOffset, signal) => divergenceFrom(this.#copies(partition, log, signal), fromOffset),
       fail: (reason, signal) => this.#fail([partition], { error: 'UNKNOWN', reason }, signal),
       clock,
       random,
@@ -171,20 +170,19 @@ export class MirrorTopic {
   }
 
   #sink(metrics: PartitionMetrics, log: MirrorLog, signal: AbortSignal): MirrorPartition {
-    const { record, source, desired, destination, journal, settings, clock, random, logger } = this.#options
-    const { topicId, sourceClusterId, sourceTopicId, sourceTopic } = record
+    const { record, desired, destination, journal, settings, clock, random, logger } = this.#options
+    const { topicId, sourceClusterId, sourceTopicId } = record
     const { partition } = metrics
     const key = { topicId, partition, sourceClusterId }
-    const { isolation, comparison, tracksLeaderEpochs, truncate } = destination.appender
+    const { isolation, tracksLeaderEpochs, truncate } = destination.appender
     const ledger = new EpochLedger(key, { desired, journal, recordsLed: tracksLeaderEpochs })
     const owner = this.#owner(signal)
-    const copies = { source, sourceTopic, partition, log, comparison, signal }
     return new MirrorPartition({
       sourceTopicId,
       log,
       isolation,
       truncate: truncate && (offset => truncate(topicId, partition, offset)),
-      copies,
+      copies: this.#copies(partition, log, signal),
       audits: this.#options.audits,
       compaction: () => this.#noteCompaction(),
       ledger,
@@ -195,6 +193,13 @@ export class MirrorTopic {
       random,
       logger,
     })
+  }
+
+  #copies(partition: number, log: MirrorLog, signal: AbortSignal): AuditedCopies {
+    const { record, source, destination } = this.#options
+    const { comparison } = destination.appender
+    const { isCompacted } = this.#noteCompaction()
+    return { source, sourceTopic: record.sourceTopic, partition, log, comparison, isCompacted, signal }
   }
 
   #owner(signal: AbortSignal): PartitionOwner {

@@ -16,6 +16,7 @@ export interface BothCopies {
   readonly partition: number
   readonly log: ReadableLog
   readonly comparison: LogComparison
+  readonly isCompacted?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -96,7 +97,7 @@ async function compareByRecord(
   if (lastOffset < earliest) return { verdict: 'gone', next: earliest }
   if (lastOffset >= latest) return { verdict: 'different', next }
   const from = Math.max(earliest, Math.min(baseOffset, next - recordOffsetsMin))
-  const { difference, equal } = await compareCommitted(copies, { from, to: next })
+  const { difference, equal } = await compareCommitted(copies, { from, to: next, latest })
   return { verdict: difference ? 'different' : equal > 0 ? 'equal' : 'gone', next }
 }
 
@@ -118,13 +119,13 @@ export async function divergenceFrom(copies: BothCopies, fromOffset: number): Pr
   // The records of an open transaction cannot be read, and would look compacted.
   if (to > (stable.get(partition) ?? 0))
     throw new Error(`the mirror ends at offset ${to}, inside a transaction that is still open at the source`)
-  const { difference } = await compareCommitted(copies, { from: Math.max(fromOffset, earliest), to })
+  const { difference } = await compareCommitted(copies, { from: Math.max(fromOffset, earliest), to, latest })
   return difference && `at offset ${difference.offset}, ${difference.message}`
 }
 
 function compareCommitted(
-  { source, sourceTopic, partition, log, signal }: BothCopies,
-  { from, to }: { readonly from: number; readonly to: number },
+  { source, sourceTopic, partition, log, isCompacted, signal }: BothCopies,
+  { from, to, latest }: { readonly from: number; readonly to: number; readonly latest: number },
 ): Promise<RangeComparison> {
   const maxBytes = to - from > recordOffsetsMin ? 16 * readBytes : readBytes
   const range = { maxBytes, isolation: 'read_committed', signal } as const
@@ -132,7 +133,8 @@ function compareCommitted(
     source: { read: (offset: number) => source.readBatches(sourceTopic, partition, { ...range, offset }) },
     mirror: { read: (offset: number) => log.readBatches({ offset, maxBytes }) },
   }
-  return compareRecordRange(ends, { from: Math.max(from, log.state().logStartOffset), to })
+  const compactedEnd = isCompacted ? latest : undefined
+  return compareRecordRange(ends, { from: Math.max(from, log.state().logStartOffset), to, compactedEnd })
 }
 
 /** Either cluster's cleaner may have removed records from the batch. Those that both still have must be equal. */

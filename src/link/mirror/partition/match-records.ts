@@ -95,12 +95,23 @@ export interface RangeComparison {
   readonly equal: number
 }
 
+export interface ComparedRange {
+  readonly from: number
+  readonly to: number
+  /**
+   * The source's log end, if the topic is compacted. Replicas compact at different times, so the mirror may have filled
+   * an offset gap where this replica still has a record. That is no difference if a later record has replaced it.
+   */
+  readonly compactedEnd?: number | undefined
+}
+
 /** Rejects if a read fails. */
 export async function compareRecordRange(
   ends: { readonly source: ReadableEnd; readonly mirror: ReadableEnd },
-  range: { readonly from: number; readonly to: number },
+  range: ComparedRange,
 ): Promise<RangeComparison> {
-  const { to } = range
+  const { to, compactedEnd } = range
+  const skipped: DecodedRecord[] = []
   const [source, mirror] = [new BatchReader(ends.source, range.from), new BatchReader(ends.mirror, range.from)]
   const matcher = new RecordMatcher()
   let equal = 0
@@ -110,6 +121,7 @@ export async function compareRecordRange(
       const { offset } = match.record
       if (match.kind === 'same') equal++
       else if (match.kind === 'different') return { difference: { offset, message: match.message }, equal }
+      else if (match.kind === 'source' && match.isUnused && compactedEnd !== undefined) skipped.push(match.record)
       else if ('isUnused' in match && match.isUnused)
         return { difference: { offset, message: unusedOffsetMessage(match.kind) }, equal }
     }
@@ -117,7 +129,29 @@ export async function compareRecordRange(
     source.skipTo(next)
     mirror.skipTo(next)
   }
-  return { difference: undefined, equal }
+  const offset = await firstUnreplaced(ends.source, skipped, compactedEnd ?? to)
+  return { difference: offset === undefined ? undefined : { offset, message: unusedOffsetMessage('source') }, equal }
+}
+
+/** The offset of the first of these records for which the log has no later one with its key below `end`. */
+async function firstUnreplaced(
+  log: ReadableEnd,
+  records: readonly DecodedRecord[],
+  end: number,
+): Promise<number | undefined> {
+  // Compaction removes every record without a key.
+  const open = new Map(records.flatMap(({ key, offset }) => (key ? [[key.toString('latin1'), offset] as const] : [])))
+  const reader = new BatchReader(log, records[0]?.offset ?? end)
+  while (open.size > 0) {
+    const batch = await reader.peek(end)
+    if (!batch) return open.values().reduce((a, b) => Math.min(a, b))
+    for (const { key, offset } of isControl(batch.header) ? [] : recordsOf(batch.buffer, batch.header)) {
+      const name = key?.toString('latin1')
+      if (name !== undefined && offset > (open.get(name) ?? offset)) open.delete(name)
+    }
+    reader.skipTo(batch.header.lastOffset + 1)
+  }
+  return undefined
 }
 
 export const isSameBytes = (a: Buffer | null, b: Buffer | null): boolean =>
