@@ -7,6 +7,10 @@ export const mirrorActionOptions = {
     field: 'keep_retention',
     summary: 'set retention to unlimited (-1) at failover, until you change it',
   },
+  acceptFillers: {
+    field: 'accept_fillers',
+    summary: 'fail over although consumers can read filler tombstones as deletions (client mode)',
+  },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
 } as const
@@ -62,7 +66,7 @@ const rows = {
   failover: {
     label: 'Fail over',
     summary: 'make mirror topics writable now, without the records that are not mirrored yet',
-    options: ['together', 'keepRetention'],
+    options: ['together', 'keepRetention', 'acceptFillers'],
     reached: ['STOPPED'],
     losesData: true,
     movesClients: true,

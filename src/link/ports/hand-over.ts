@@ -69,7 +69,7 @@ export interface HandOverRequest {
 
 export interface HandOverPreviews {
   preview(topicId: Uuid, action: HandOverAction): Promise<HandOverPreview>
-  /** Why no stop may be accepted now, with the remedy. An accepted stop cannot be withdrawn. */
+  /** Which fillers make a stop unsafe now, with the remedy. An accepted stop cannot be withdrawn. */
   refusal?(topicId: Uuid): Promise<string | undefined>
   previewLogs(
     topicId: Uuid,

@@ -42,7 +42,7 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
     if (givenUp) return givenUp
   }
   // The deletion of a link has checked its mirrors before it was accepted.
-  if (!options.alone) await assertStoppable(context, context.changes.current(id))
+  if (!options.alone && !options.acceptFillers) await assertStoppable(context, context.changes.current(id))
   const takeOver = options.alone ? undefined : await awaitClosedSource(context, id)
   if (takeOver?.mayDiverge) context.incidents.count('fork')
   const notes = notesOf(context, id, takeOver)
@@ -64,7 +64,9 @@ export async function assertStoppable(
 ): Promise<void> {
   if (record.stopping || record.state === 'STOPPED') return
   const reason = await destination.handOver.refusal?.(record.topicId)
-  if (reason !== undefined) throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })
+  if (reason === undefined) return
+  const override = 'To accept them, fail the mirror over with --accept-fillers (accept_fillers)'
+  throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${reason}. ${override}` })
 }
 
 function notesOf({ changes, runtime }: Context, id: MirrorId, takeOver: TakeOver | undefined): string[] {
@@ -149,7 +151,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     const warnings = record.reversal ? [await withdrawalPreview(context, record)] : []
     return { partitions: [], openTransactions: 0, warnings }
   }
-  await assertStoppable(context, record)
+  if (!options.acceptFillers) await assertStoppable(context, record)
   const takeOver = await awaitClosedSource(context, id, 0)
   const { partitions, warnings = [], ...ends } = await previewLogs(context, record)
   const handoverPreview = await context.destination.handOver.preview(record.topicId, 'failover')
