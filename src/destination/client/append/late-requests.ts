@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../core/clock.ts'
 
-/** A stop shuts out a request for this long after the wait, because that costs little and nothing could detect it. */
+/** A failover shuts out a request for this long after the wait, because that costs little and nothing could detect it. */
 const DOUBT_MS = 5 * 60_000
 
 export class LateRequests {
@@ -46,16 +46,18 @@ export class LateRequests {
     return this.#hasMarkers
   }
 
+  /** True if one of this node's would end above this offset. */
+  endsAbove(offset: number): boolean {
+    return this.#lostEnd > offset
+  }
+
   /**
-   * True if a late batch could still be appended behind `end`. Sequences refuse only a batch that the log already has,
-   * and only while `isGuarded`. The previous owner's batches are such repetitions if the mirror `isCaughtUp`.
+   * True if a late batch could still be appended at `end`. Sequences refuse only one that the log already has, and only
+   * while `isGuarded`.
    */
-  mayExtend(end: number, { isGuarded, isCaughtUp }: { isGuarded: boolean; isCaughtUp: boolean }): boolean {
+  mayExtend(end: number, isGuarded: boolean): boolean {
     const sinceMs = this.#clock.monotonicMs() - DOUBT_MS
-    return (
-      (sinceMs < this.#ownUntilMs && !(isGuarded && this.#lostEnd <= end)) ||
-      (sinceMs < this.#inheritedUntilMs && !(isGuarded && isCaughtUp))
-    )
+    return sinceMs < this.#inheritedUntilMs || (sinceMs < this.#ownUntilMs && (!isGuarded || this.endsAbove(end)))
   }
 
   /** The previous owner can send until its lease ends. */

@@ -122,8 +122,18 @@ export class LogCursor {
   }
 
   /** True if a late batch could land among the records of clients. */
-  needsSeal(isCaughtUp: boolean): boolean {
-    return this.#sealedAt === undefined && this.#late.mayExtend(this.#end, { isGuarded: this.#isGuarded(), isCaughtUp })
+  get needsSeal(): boolean {
+    return this.#sealedAt === undefined && this.#late.mayExtend(this.#end, this.#isGuarded())
+  }
+
+  /**
+   * True if no late batch can be appended, provided that the log has all of the source's records. A late batch then
+   * repeats one that was written without a wait, which happens only under a sequence check. That check lasts for hours,
+   * unless the records are deleted.
+   */
+  get refusesRepeats(): boolean {
+    const isDeleted = this.#recordsEnd > 0 && this.#recordsEnd <= this.log.state().logStartOffset
+    return !isDeleted && !this.#late.endsAbove(this.#end)
   }
 
   /** The epoch of a producer when the position was read, or -1. */

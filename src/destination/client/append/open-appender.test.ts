@@ -308,7 +308,7 @@ test('a record that cannot fit fails the mirror at its offset', async () => {
 
 for (const [what, kind, isCaughtUp, markers] of [
   ['a failover', 'r', false, 1],
-  ['a promote with old records', 'o', true, 1],
+  ['a failover with old records', 'o', false, 1],
   ['a promote with recent records', 'r', true, 0],
 ] as const)
   test(`after a crash, ${what} shuts out a late batch with ${markers} markers, and does not wait`, async () => {
@@ -327,6 +327,18 @@ for (const [what, kind, isCaughtUp, markers] of [
     log.expireProducers(clock.nowMs() - EXPIRATION_MS)
     await clock.advance(21 * REQUEST_TIMEOUT_MS)
     assert.equal(log.logEnd, endOffset + markers + 1)
+  })
+
+for (const hasMirrored of [true, false])
+  test(`a promote after a crash takes no offset, and waits ${hasMirrored ? 'only for the lease' : 'if it was under way'}`, async () => {
+    const { fixture, node, log, clock } = await mirrored('o-o')
+    fixture.kill(node)
+    const startMs = clock.monotonicMs()
+    const owner = fixture.assign(undefined, { isClean: false })
+    if (hasMirrored) await clock.advance(LEASE_MS + 200)
+    owner.mirroring.abort()
+    await fixture.result(owner.appender.finish(TOPIC_ID, 0, { startOffset: 0, isCaughtUp: true }))
+    assert.deepEqual([log.logEnd, clock.monotonicMs() - startMs < REQUEST_TIMEOUT_MS], [3, hasMirrored])
   })
 
 test('the next owner finds the marker of an interrupted stop, and adds none', async () => {

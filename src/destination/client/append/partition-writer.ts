@@ -163,8 +163,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       cursor.forgetPosition()
       await cursor.locate()
       await this.#finishStart(startOffset, signal)
-      // If this node has not compared the log, the previous owner may have read on after the promote was accepted.
-      isClosed = await this.#shutOutLateBatches(isCaughtUp && this.#uncomparedFrom() === undefined)
+      // A promote takes no offset. If this node has not mirrored yet, the previous owner may have read on meanwhile.
+      isClosed = isCaughtUp ? cursor.refusesRepeats && this.#uncomparedFrom() === undefined : await this.#seal()
     } catch (error) {
       // A failover must be possible whatever has happened to the log.
       if (!(error instanceof LogDamaged)) throw error
@@ -190,14 +190,14 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   }
 
   /** Resolves to false if only time can end the late batches, because this node cannot write markers. */
-  async #shutOutLateBatches(isCaughtUp: boolean): Promise<boolean> {
+  async #seal(): Promise<boolean> {
     const cursor = this.#cursor
-    if (!cursor.needsSeal(isCaughtUp)) return true
+    if (!cursor.needsSeal) return true
     if (this.#options.fillPolicy(cursor.log.topicId).gaps !== 'markers') return false
     await cursor.seal().catch(error => {
       if (!(error instanceof WriteRefused)) throw error
     })
-    return !cursor.needsSeal(false)
+    return !cursor.needsSeal
   }
 
   /** Runs a call that has no result for a fatal error, and reports such an error to the supervisor. */

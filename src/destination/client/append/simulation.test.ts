@@ -36,20 +36,25 @@ test('with foreign writers and unbounded delays, the copy is exact or the mirror
   t.diagnostic(`${failed} of ${PARTITIONS * seeds.length} partitions failed`)
 })
 
-async function failOver(fixture: MirrorFixture, owner: FakeNode): Promise<void> {
+async function stop(fixture: MirrorFixture, owner: FakeNode, isCaughtUp: boolean): Promise<void> {
+  if (isCaughtUp) await fixture.caughtUp(owner)
   owner.mirroring.abort()
   for (const [partition, log] of fixture.kafka.partitions.entries()) {
     let endOffset: number | undefined
     for (let attempts = 0; endOffset === undefined; attempts++) {
       assert(attempts < 100, 'the stop does not complete')
-      const finishing = owner.appender.finish(TOPIC_ID, partition, { startOffset: fixture.startOffset })
+      const finishing = owner.appender.finish(TOPIC_ID, partition, { startOffset: fixture.startOffset, isCaughtUp })
       endOffset = (await fixture.result(finishing).catch(() => undefined))?.endOffset
     }
     await fixture.clock.advance(5 * REQUEST_TIMEOUT_MS)
     assert.equal(fixture.difference(partition, 0, endOffset), undefined)
+    if (isCaughtUp) assert.equal(log.logEnd, fixture.sourceEnd)
     assert(log.batches.every(({ header }) => header.lastOffset < endOffset || isControl(header)))
   }
 }
 
-test('after a failover amid such faults, the copy is exact and no record follows it', () =>
-  forEachSeed(async seed => void (await simulate(seed, { isWithinAssumptions: true, stop: failOver }))))
+test('after a failover or promote amid such faults, the copy is exact and no record follows it', () =>
+  forEachSeed(
+    async seed =>
+      void (await simulate(seed, { isWithinAssumptions: true, stop: (...at) => stop(...at, seed % 2 === 0) })),
+  ))
