@@ -10,9 +10,8 @@ import { IncrementalAlterConfigsApi } from '../../src/protocol/messages/44-incre
 import { eventually } from '../../test/support/eventually.ts'
 import { RECORD_BYTES } from '../mirror/backlog.ts'
 import type { ClusterClient } from '../mirror/cluster-client.ts'
-import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { assertSameRecords } from './same-records.ts'
-import type { Result, Site } from './site.ts'
+import { cpuText, type Result, type Site, type Times, timesText } from './site.ts'
 import { transactionalProducer } from './transactional-producer.ts'
 
 const COMMITS_PER_SECOND = 100
@@ -29,6 +28,11 @@ const reached = (client: ClusterClient, topic: string, offset: number, intervalM
     intervalMs,
     timeoutMs: 600_000,
   })
+
+const rounded = (value: number): string => Number(value.toPrecision(2)).toLocaleString('en-US')
+
+const rateText = (count: number, unit: string, times: Times): string =>
+  `${rounded(count / times.seconds)} ${unit}/s; ${rounded(count)} in ${cpuText(times)}`
 
 function batchOf(count: number, valueBytes = RECORD_BYTES): BatchInput {
   const timestamp = BigInt(Date.now())
@@ -49,8 +53,7 @@ export async function transactions(site: Site, seconds: number): Promise<Result[
     const mirror = await site.mirror(node, topic)
     await write(batchOf(RECORDS_PER_COMMIT), 'commit')
     await reached(destination, mirror, offsetsPerCommit)
-    const cpuBefore = cpuSecondsOf(node.pid ?? 0)
-    const producing = await site.timed('live transactions', async () => {
+    const producing = await site.timed('live transactions', node, async () => {
       const startMs = performance.now()
       for (let commit = 1; commit <= commits; commit++) {
         const waitMs = startMs + (1000 * commit) / COMMITS_PER_SECOND - performance.now()
@@ -58,22 +61,21 @@ export async function transactions(site: Site, seconds: number): Promise<Result[
         await write(batchOf(RECORDS_PER_COMMIT), 'commit')
       }
     })
-    const behind = await site.timed('the end', () => reached(destination, mirror, end, 1))
-    const cpuShare = (cpuSecondsOf(node.pid ?? 0) - cpuBefore) / (producing + behind)
+    const { seconds: behind } = await site.timed('the end', node, () => reached(destination, mirror, end, 1))
     await assertSameRecords(site, { topic, mirror })
 
     const second = await site.mirror(node, topic)
     await reached(destination, second, offsetsPerCommit)
     const gaps = (end - (await endOf(destination, second))) / offsetsPerCommit
-    const copying = await site.timed('a backlog of transactions', () => reached(destination, second, end))
+    const copying = await site.timed('a backlog of transactions', node, () => reached(destination, second, end))
     await assertSameRecords(site, { topic, mirror: second })
 
-    const rate = commits / producing
-    const live = `${Math.round(1000 * behind)} ms, node CPU ${Math.round(100 * cpuShare)}%`
+    const rate = commits / producing.seconds
+    const live = `${Math.round(1000 * behind)} ms, node CPU ${Math.round((100 * producing.nodeCpu) / producing.seconds)}%`
     const keepsUp = behind <= BEHIND_SECONDS_MAX && rate >= 0.98 * COMMITS_PER_SECOND
     return [
       [`Lag after ${rate.toFixed(0)} commits/s`, live, `keeps up with ${COMMITS_PER_SECOND}/s`, keepsUp],
-      ['As a backlog', `${Math.round(gaps / copying)} commits/s`],
+      ['As a backlog', rateText(gaps, 'commits', copying)],
     ]
   })
 }
@@ -89,20 +91,17 @@ export async function startOffset(site: Site, offset: number): Promise<Result[]>
   await source.client.produce(topic, [{ partition: 0, records: buildBatch(batchOf(10)) }])
   strictEqual(await endOf(source.client, topic), offset + 10)
   return await site.withNode(async node => {
-    const pids = [node.pid ?? 0, destination.cluster.node(1).pid ?? 0]
-    const cpuBefore = pids.map(cpuSecondsOf)
     let mirror = ''
-    const seconds = await site.timed('filling', async () => {
+    const times = await site.timed('filling', node, async () => {
       mirror = await site.mirror(node, topic)
       await reached(destination.client, mirror, offset + 10, 200)
     })
-    const [own, broker] = pids.map((pid, index) => (cpuSecondsOf(pid) - (cpuBefore[index] ?? 0)).toFixed(0))
     await assertSameRecords(site, { topic, mirror, fromOffset: offset })
     const first = { topic: mirror, partition: 0, timestamp: EARLIEST }
     strictEqual((await listOffsets.send(destination.client, [first]))(first), offset, 'no filler is left')
     const target = (START_SECONDS_PER_BILLION * offset) / 1e9
-    const result = `${seconds.toFixed(0)} s; CPU ${own} s, broker ${broker} s`
-    return [[`Reaching ${offset.toExponential()}`, result, `about ${target.toFixed(0)} s`, seconds <= 1.1 * target]]
+    const isMet = times.seconds <= 1.1 * target
+    return [[`Reaching ${offset.toExponential()}`, timesText(times), `about ${target.toFixed(0)} s`, isMet]]
   })
 }
 
@@ -138,11 +137,11 @@ export async function fillRates(site: Site): Promise<Result[]> {
       const mirror = await site.mirror(node, topic)
       await reached(destination, mirror, end / 5)
       const left = end - (await endOf(destination, mirror))
-      const seconds = await site.timed(name, () => reached(destination, mirror, end))
+      const times = await site.timed(name, node, () => reached(destination, mirror, end))
       await assertSameRecords(site, { topic, mirror, fromOffset: end - 2 })
-      return left / seconds
+      return rateText(left, 'offsets', times)
     }, properties)
-    results.push([name, `${Number(rate.toPrecision(2)).toLocaleString('en-US')} offsets/s`])
+    results.push([name, rate])
   }
   return results
 }

@@ -11,11 +11,19 @@ import { startDistantSource } from '../../test/support/scenarios/distant-source.
 import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
 import { fillTopic } from '../mirror/backlog.ts'
 import type { ClusterClient } from '../mirror/cluster-client.ts'
+import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { mirrorTopic, type Source } from '../mirror/lockstep-side.ts'
 import { type Stretch, topSelfTimes } from '../mirror/profile.ts'
 
 /** A row of the final table. */
 export type Result = readonly [measure: string, result: string, target?: string, isMet?: boolean]
+
+/** The time that a part of a case took, and the CPU time of the node and the destination in it. All are in seconds. */
+export interface Times {
+  readonly seconds: number
+  readonly nodeCpu: number
+  readonly brokerCpu: number
+}
 
 export interface SiteOptions {
   /** The line before the source's second listener. */
@@ -119,14 +127,16 @@ export class Site {
     this.#stretches.set(name, stretch)
   }
 
-  /** Resolves to the seconds that `work` took. */
-  async timed(name: string, work: () => Promise<unknown>): Promise<number> {
+  async timed(name: string, node: LockstepNode, work: () => Promise<unknown>): Promise<Times> {
+    const pids = [node.pid ?? 0, this.destination.cluster.node(1).pid ?? 0]
+    const cpuBefore = pids.map(cpuSecondsOf)
     const nowUs = (): number => Number(process.hrtime.bigint() / 1000n)
     const beganUs = nowUs()
     await work()
     const endedUs = nowUs()
     this.profile(name, { beganUs, endedUs })
-    return (endedUs - beganUs) / 1e6
+    const [nodeCpu = 0, brokerCpu = 0] = pids.map((pid, index) => cpuSecondsOf(pid) - (cpuBefore[index] ?? 0))
+    return { seconds: (endedUs - beganUs) / 1e6, nodeCpu, brokerCpu }
   }
 
   async #printProfiles(folder: string): Promise<void> {
@@ -137,6 +147,11 @@ export class Site {
     }
   }
 }
+
+export const cpuText = ({ nodeCpu, brokerCpu }: Times): string =>
+  `CPU ${nodeCpu.toFixed(1)} s, broker ${brokerCpu.toFixed(1)} s`
+
+export const timesText = (times: Times): string => `${times.seconds.toFixed(1)} s; ${cpuText(times)}`
 
 /** Keeps the data of one case from being written to disk during the next. */
 export async function deleteTopics(client: ClusterClient, topicNames: string[]): Promise<void> {

@@ -7,12 +7,12 @@ import { peakWhile } from '../../test/support/hostile/node-memory.ts'
 import type { LockstepNode } from '../../test/support/lockstep-process.ts'
 import { Opened } from '../../test/support/opened.ts'
 import { ManyPartitions } from '../../test/support/scenarios/many-partitions.ts'
-import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { assertSameRecords } from './same-records.ts'
-import type { Result, Site } from './site.ts'
+import { type Result, type Site, timesText } from './site.ts'
 
 const RECORDS = 5
-const IDLE_MS = 6000
+/** A new link coordinator waits this long before it stops a mirror. */
+const IDLE_MS = 10_000
 const MEMORY_MIB_MAX = 1024
 const PROMOTE_SECONDS = 5
 const POLL = { timeoutMs: 180_000, intervalMs: 200 }
@@ -41,9 +41,10 @@ export async function manyTopics(site: Site, count: number): Promise<Result[]> {
 
 async function operate(
   site: Site,
-  { rest, pid = 0 }: LockstepNode,
+  node: LockstepNode,
   { prefix, topics, mirrors }: { prefix: string; topics: readonly string[]; mirrors: ManyPartitions },
 ): Promise<Result[]> {
+  const { rest } = node
   const rows = async (method: string, path: string, body?: object): Promise<Record<string, unknown>[]> =>
     ((await rest.call(method, `/links/${prefix}${path}`, body)) as { data: Record<string, unknown>[] }).data
   const listed = (path: string, count: number): Promise<void> =>
@@ -57,17 +58,15 @@ async function operate(
     'consumer.offset.group.filters': JSON.stringify({ groupFilters: filters }),
   }).map(([name, value]) => ({ name, value }))
 
-  const creating = await site.timed('creating', async () => {
+  const creating = await site.timed('creating', node, async () => {
     const link = { source_cluster_id: site.near.clusterId, configs }
     await eventually(() => rest.call('POST', `/links?link_name=${prefix}`, link))
     await eventually(async () => ok((await mirrors.ends()).values().every(end => end === BigInt(RECORDS))), POLL)
   })
-  const cpuBefore = cpuSecondsOf(pid)
-  const idling = await site.timed('idling', () => pause(IDLE_MS))
-  const idleShare = (cpuSecondsOf(pid) - cpuBefore) / idling
+  const idling = await site.timed('idling', node, () => pause(IDLE_MS))
 
   const names = topics.slice(0, topics.length / 2)
-  const promoting = await site.timed('promoting', async () => {
+  const promoting = await site.timed('promoting', node, async () => {
     const results = await rows('POST', '/mirrors:promote', { mirror_topic_names: names })
     deepStrictEqual(results.flatMap(({ error_message }) => error_message ?? []).slice(0, 3), [])
     // Polling the whole list would take a large share of the node's CPU time.
@@ -75,14 +74,10 @@ async function operate(
     await eventually(async () => partialDeepStrictEqual(await last(), { mirror_status: 'STOPPED' }))
     await listed('/mirrors?mirror_status=STOPPED', names.length)
   })
+  const isFast = promoting.seconds <= 1.1 * PROMOTE_SECONDS
   return [
-    [`Create and copy ${topics.length}`, `${creating.toFixed(1)} s`],
-    ['Idle CPU', `${(100 * idleShare).toFixed(0)}%`],
-    [
-      `Promote ${names.length}`,
-      `${promoting.toFixed(1)} s`,
-      `about ${PROMOTE_SECONDS} s`,
-      promoting <= 1.1 * PROMOTE_SECONDS,
-    ],
+    [`Create and copy ${topics.length}`, timesText(creating)],
+    ['Idle CPU', `${((100 * idling.nodeCpu) / idling.seconds).toFixed(0)}%`],
+    [`Promote ${names.length}`, timesText(promoting), `about ${PROMOTE_SECONDS} s`, isFast],
   ]
 }
