@@ -11,7 +11,8 @@ import {
   usesLogAppendTime,
 } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
-import { HEADER_BYTES, maxTimestampAt } from '../../../protocol/batches/batch-layout.ts'
+import { HEADER_BYTES, maxTimestampAt, recordCountAt } from '../../../protocol/batches/batch-layout.ts'
+import { mergedBytesMax, mergePlainBatches } from '../../../protocol/batches/merge-plain-batches.ts'
 import {
   buildRawBatch,
   type RawRecord,
@@ -60,10 +61,10 @@ const SMALL_COMPRESSED_BYTES = 2 * 1024
 /** The fetched bytes that are merged in a millisecond of CPU time, which includes decompressing and compressing. */
 const MERGED_BYTES_PER_MS: Readonly<Record<Compression, number>> = {
   none: 1_000_000,
-  lz4: 100_000,
-  snappy: 100_000,
-  zstd: 30_000,
-  gzip: 8000,
+  lz4: 80_000,
+  snappy: 60_000,
+  zstd: 25_000,
+  gzip: 7000,
 }
 
 /**
@@ -86,10 +87,34 @@ export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[
     left.lastOffset + 1 === right.baseOffset &&
     [left, right].every(header => isSmall(header, options) || !isUsable(header))
 
+  /** The batches from `index` on that can be merged without decoding their records. */
+  const plainRunAt = (index: number): BatchHeader[] => {
+    const run: BatchHeader[] = []
+    let bytes = 0
+    for (let next = headers[index]; next; next = headers[index + run.length]) {
+      bytes += mergedBytesMax(next)
+      const fits = bytes <= batchBytesMax && (run.length === 0 || canMerge(run.at(-1), next))
+      if (!fits || !isUsable(next) || compressionOf(next) !== 'none') break
+      run.push(next)
+    }
+    return run
+  }
+
   const plan = new Plan(options)
+  let [mergedTo, triedTo] = [0, 0]
   for (const [index, header] of headers.entries()) {
+    if (index >= triedTo) {
+      const run = plainRunAt(index)
+      triedTo = index + run.length
+      const merged = run.length > 1 && mergePlainBatches(batches, run, options.allocate)
+      if (merged) {
+        plan.addBatch(header.baseOffset, merged)
+        mergedTo = triedTo
+      }
+    }
+    if (index < mergedTo) continue
     if (isUsable(header) && !canMerge(headers[index - 1], header) && !canMerge(header, headers[index + 1])) {
-      plan.addBatch(header, bytesOfBatch(batches, header))
+      plan.addBatch(header.baseOffset, bytesOfBatch(batches, header))
       continue
     }
     const compression = compressionOf(header)
@@ -124,10 +149,10 @@ class Plan {
     this.#batchBytesMax = batchBytesMax
   }
 
-  addBatch(header: BatchHeader, bytes: Buffer): void {
+  addBatch(baseOffset: number, bytes: Buffer): void {
     this.#closeRun()
-    this.#skipTo(header.baseOffset)
-    this.#push(bytes, header.recordCount)
+    this.#skipTo(baseOffset)
+    this.#push(bytes, recordCountAt(bytes, 0))
   }
 
   addRecord(record: RawRecord, compression: Compression): void {
