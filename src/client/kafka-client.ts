@@ -109,7 +109,7 @@ export class KafkaClient {
       if (found?.kind === 'unauthorized')
         throw new SourceError(
           'authorization',
-          `the link is not authorized to describe ${this.pool.remote} topic ${name}`,
+          `the ${this.pool.owner} is not authorized to describe ${this.pool.remote} topic ${name}`,
         )
       if (found?.kind === 'unavailable') throw sourceErrorForCode(found.errorCode, `describing topic ${name}`)
       return found?.kind === 'present' ? [found.topic] : []

@@ -210,6 +210,6 @@ export class SourcePartitions {
 
 function knownPartition(topic: SourceTopic, partition: number): SourcePartition {
   const found = partitionOf(topic, partition)
-  if (!found) throw new SourceError('unknown-topic', `topic ${topic.name} of the source has no partition ${partition}`)
+  if (!found) throw new SourceError('unknown-topic', `topic ${topic.name} has no partition ${partition}`)
   return found
 }

@@ -53,7 +53,7 @@ async function serve(options: ServerOptions): Promise<number> {
   const { settings, redact } = loaded
   const problems = await startupFileProblems(settings, options.check ? 'check' : 'start')
   if (problems.length > 0) return refuse(problems.map(redact), origins)
-  if (options.check) return check(settings)
+  if (options.check) return check(loaded)
   const loggers = new LoggerLevels(settings.logLevel)
   const logger = nodeLogger({ levels: loggers, out: process.stdout })
   endOnFatalErrors(logger)
@@ -98,13 +98,12 @@ function refuse(problems: readonly string[], origins: PropertyOrigins): number {
   return 2
 }
 
-async function check(settings: NodeSettings): Promise<number> {
-  if (settings.client)
-    return printReport(
-      settings,
-      await checkDestination(settings, settings.client),
-      'The destination can be used in client mode.',
-    )
+async function check({ settings, redact }: LoadedSettings): Promise<number> {
+  if (settings.client) {
+    const report = await checkDestination(settings, settings.client)
+    const problems = report.problems.map(redact)
+    return printReport(settings, { ...report, problems }, 'The destination can be used in client mode.')
+  }
   if (await isDiskFull(settings.dataDirectory)) {
     print(process.stderr, `Error: the data directory ${settings.dataDirectory} cannot be written: its disk is full\n`)
     return 1

@@ -133,7 +133,7 @@ test('a question about a topic or partition that is not there fails', async t =>
   const query = { spec: 'latest', isolation: 'read_uncommitted' } as const
   const about = (topic: string, partition: number) => during(until, source.listOffsets(topic, [partition], query))
   await assert.rejects(about('nowhere', 0), failure('unknown-topic', /has no topic nowhere/))
-  await assert.rejects(about('orders', 9), failure('unknown-topic', /topic orders of the source has no partition 9/))
+  await assert.rejects(about('orders', 9), failure('unknown-topic', /topic orders has no partition 9/))
 })
 
 test('raw batches are read from an offset on, from the leader or the named replica despite a redirect', async t => {

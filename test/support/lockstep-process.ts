@@ -22,6 +22,8 @@ export interface LockstepOptions {
   readonly properties?: Readonly<Record<string, string>>
   /** Ports of further listeners, by name. */
   readonly listeners?: Readonly<Record<string, number>>
+  /** Default: a free one. */
+  readonly restPort?: number
   /** Environment variables added to those of the test process. */
   readonly env?: Readonly<Record<string, string>>
   /** A data directory of another node to go on with, and its cluster's id; it is not removed. */
@@ -61,11 +63,11 @@ export class LockstepNode {
       ports: readonly number[]
     },
   ) {
-    const [kafkaPort, restPort] = place.ports
+    const [kafkaPort, freePort] = place.ports
     this.clusterId = place.data?.clusterId ?? place.clusterId ?? randomBytes(16).toString('base64url')
     this.#host = place.host ?? loopback
     this.bootstrap = `${this.#host.address}:${kafkaPort}`
-    const origin = `${place.httpsCredentials ? 'https' : 'http'}://${this.#host.address}:${restPort}`
+    const origin = `${place.httpsCredentials ? 'https' : 'http'}://${this.#host.address}:${place.restPort ?? freePort}`
     this.rest = new RestClient(origin, this.clusterId, place.httpsCredentials)
     this.root = place.root ?? repositoryRoot
     this.#folder = place.folder

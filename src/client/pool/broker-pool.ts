@@ -51,6 +51,8 @@ const KNOWN_BROKERS_TRIED = 2
 /** Rejects with SourceError, or the reason of the caller's signal. Host names are resolved for every connection. */
 export class BrokerPool {
   readonly remote: 'source' | 'destination'
+  /** What errors call the user of the pool. */
+  readonly owner: 'link' | 'node'
   readonly #options: BrokerPoolOptions
   readonly #closing = new AbortController()
   readonly #shared = new Map<string, Promise<BrokerConnection>>()
@@ -69,6 +71,7 @@ export class BrokerPool {
 
   constructor(options: BrokerPoolOptions) {
     this.remote = options.remote ?? 'source'
+    this.owner = this.remote === 'source' ? 'link' : 'node'
     this.#options = options
     const { settings, secrets, clock, random } = options
     const { connectTimeoutMs: initialMs, connectTimeoutMaxMs: maxMs, idleMsMax } = settings
@@ -408,7 +411,7 @@ export class BrokerPool {
     const where = `${connection.host}:${connection.port}`
     throw new SourceError(
       'cluster-id',
-      `${where} belongs to cluster ${clusterId}, but the ${this.remote === 'source' ? 'link' : 'node'} is bound to cluster ${pinned}`,
+      `${where} belongs to cluster ${clusterId}, but the ${this.owner} is bound to cluster ${pinned}`,
     )
   }
 

@@ -110,9 +110,9 @@ function translatedValue(name: string, row: ConfigRows[string], text: string): s
 const meansDefault = (name: string, text: string): boolean => name === 'ssl.ca.location' && text.trim() === 'probe'
 
 function refusalOf(name: string, text: string): string | undefined {
-  if (UNENFORCEABLE.includes(name)) return 'cannot be enforced by a link; remove it to connect without it'
+  if (UNENFORCEABLE.includes(name)) return 'cannot be enforced by Lockstep; remove it to connect without it'
   if (name === 'enable.ssl.certificate.verification' && text.trim().toLowerCase() !== 'true')
-    return "must be true: a link always verifies certificates; set ssl.truststore.location to the source's CA"
+    return "must be true: Lockstep always verifies certificates; set ssl.truststore.location to the cluster's CA"
   return undefined
 }
 

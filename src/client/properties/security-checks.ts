@@ -48,9 +48,9 @@ export function securityWarnings(given: Properties, overrides: Properties): stri
   const { sasl, ssl } = impliedSecurity(new Map([...overrides, ...given]))
   const warnings = jaasWarnings(given, overrides)
   if (sasl !== undefined && !protocol.startsWith('SASL_'))
-    warnings.push(`security.protocol is ${protocol}, so the link does not use SASL, although ${sasl} implies it.`)
+    warnings.push(`security.protocol is ${protocol}, so the connection does not use SASL, although ${sasl} implies it.`)
   if (ssl !== undefined && !protocol.endsWith('SSL'))
-    warnings.push(`security.protocol is ${protocol}, so the link is not encrypted, although ${ssl} implies TLS.`)
+    warnings.push(`security.protocol is ${protocol}, so the connection is not encrypted, although ${ssl} implies TLS.`)
   for (const [key, value] of given)
     if (isHostCheckTypo(key, value))
       warnings.push(

@@ -54,6 +54,18 @@ test('a cluster whose features and listeners we have takes us, in a rack of anot
   }
 })
 
+test('the first node does not join while nodes in client mode own the status topic', () => {
+  const problemsWith = (...names: string[]): string => {
+    const image = cluster(broker(1))
+    const topicIds = image.topicIds.edit()
+    for (const name of names) topicIds.set(`__lockstep_${name}`, node.directoryId)
+    return joiningProblems({ ...image, topicIds: topicIds.finish() }, node).join()
+  }
+  match(problemsWith('client_state', 'status'), /restart them with lockstep.client.status.topic=/)
+  strictEqual(problemsWith('client_state', 'client_status'), '')
+  strictEqual(problemsWith('client_state', 'status', 'state'), '')
+})
+
 test('a rack of our own is refused: it would draw replicas of every topic', () => {
   match(
     joiningProblems(cluster(broker(1)), { ...node, rack: 'mirrors' }).join(),

@@ -63,7 +63,22 @@ export function joiningProblems(
   image: MetadataImage,
   node: Pick<JoiningBroker, 'nodeId' | 'incarnationId' | 'listeners' | 'rack'>,
 ): string[] {
-  return [...featureProblems(image), ...identityProblems(image, node), ...placeProblems(image, node)]
+  return [
+    ...featureProblems(image),
+    ...identityProblems(image, node),
+    ...placeProblems(image, node),
+    ...statusTopicProblems(image),
+  ]
+}
+
+/** Nodes in client mode leave the status topic alone once `__lockstep_state` exists, so only the first join is refused. */
+function statusTopicProblems({ topicIds }: MetadataImage): string[] {
+  const isTaken = topicIds.has('__lockstep_client_state') && topicIds.has('__lockstep_status')
+  if (!isTaken || topicIds.has('__lockstep_state')) return []
+  return [
+    'nodes in client mode own __lockstep_status: restart them with ' +
+      'lockstep.client.status.topic=__lockstep_client_status, then delete __lockstep_status',
+  ]
 }
 
 function featureProblems(image: MetadataImage): string[] {

@@ -93,6 +93,7 @@ export class ClientSession {
       throw new ConnectionError(
         'login',
         `${mechanism.name} authentication with ${channel.peer} failed: ${messageOf(error)}`,
+        { cause: error },
       )
     } finally {
       gone.forget()

@@ -63,6 +63,10 @@ export const clientModeProperties = {
     doc:
       'In client mode, the topic in which the nodes publish their links. Change it only if the destination has ' +
       'Lockstep brokers, which own the default topic. Remote clusters read only the default.',
-    check: topicNameProblem,
+    // Links never mirror a topic with this prefix.
+    check: name =>
+      /^__lockstep_(.+_)?status$/.test(name)
+        ? topicNameProblem(name)
+        : `must look like __lockstep_client_status, not "${name}"`,
   }),
 } as const

@@ -4,6 +4,7 @@ import type { ClientConfigKey } from '../../client/properties/client-config-rows
 import { keyOf, type PropertySchema } from '../../client/properties/client-properties.ts'
 import { type ClientSettings, clientSettings } from '../../client/properties/client-settings.ts'
 import { checkClientProperties, clientSchema } from '../../client/properties/parse-client-properties.ts'
+import { securityWarnings } from '../../client/properties/security-checks.ts'
 import type { FillPolicy } from '../../destination/client/append/writer-ports.ts'
 import { type Authorizer, allowAll } from '../../metadata/authorizer.ts'
 import { superUsersOf } from '../authorizer-settings.ts'
@@ -48,11 +49,15 @@ export function isDestinationSecret(name: string): boolean {
   return key === undefined ? name.endsWith('.password') : clientSchema.rows[key].sensitive === true
 }
 
+/** Gives the client properties in a message the names that they have in the node's file. */
+export const withDestinationPrefix = (message: string): string =>
+  message.replace(/(?<![\w./-])(?=(ssl|sasl)\.[a-z]|security\.protocol)/g, PREFIX)
+
 const destinationSchema: PropertySchema<ClientConfigKey> = {
   ...clientSchema,
   unknown: ({ key, nearest }) =>
     new Error(`unknown property "${PREFIX}${key}"${nearest ? `; did you mean "${PREFIX}${nearest}"?` : ''}`),
-  invalid: ({ key, problem }) => new Error(`${PREFIX}${key} ${problem}`),
+  invalid: ({ key, problem }) => new Error(`${PREFIX}${key} ${withDestinationPrefix(problem)}`),
   unsupported: ({ key, value, reason }) => new Error(`${PREFIX}${key} cannot be "${value}": ${reason}`),
 }
 
@@ -81,10 +86,10 @@ export function clientModeSettings(
     if (unused.length > 0) warnings.push(`these properties have no effect without ${SELECTOR}: ${unused.join(', ')}`)
     return undefined
   }
-  const checked = checkClientProperties(
-    new Map(given.map(([name, value]) => [name.slice(PREFIX.length), value])),
-    destinationSchema,
-  )
+  const unprefixed = new Map(given.map(([name, value]) => [name.slice(PREFIX.length), value]))
+  const checked = checkClientProperties(unprefixed, destinationSchema)
+  if (checked.problems.length === 0)
+    warnings.push(...securityWarnings(unprefixed, checked.overrides).map(withDestinationPrefix))
   problems.push(...checked.problems.map(({ message }) => message))
   for (const [name, reason] of REFUSED)
     if (properties.has(name))

@@ -20,13 +20,12 @@ import { nodeMetrics } from '../node-metrics.ts'
 import { startRest } from '../rest/rest-server.ts'
 import type { RestSettings } from '../rest/rest-settings.ts'
 import type { NodeEnvironment, RunningNode } from '../running-node.ts'
-import type { NodeSettings } from '../settings.ts'
 import { sourceMetrics } from '../source-metrics.ts'
 import type { Startup } from '../startup.ts'
 import { clientModeAddresses } from '../tunnel-addresses.ts'
-import type { ClientModeSettings } from './client-mode-settings.ts'
+import { awaitDestination } from './await-destination.ts'
 import { CLIENT_MODE_GUARANTEE, clientHealth, clientModeMetrics, clientNodes } from './client-nodes.ts'
-import { connectToDestination } from './destination-client.ts'
+import { type ClientNodeSettings, connectToDestination } from './destination-client.ts'
 import { clientAclAdmin } from './rest/acl-admin.ts'
 import { ClientClusterAdmin } from './rest/cluster-admin.ts'
 import { ClientGroupAdmin } from './rest/group-admin.ts'
@@ -36,7 +35,7 @@ const clock = systemClock
 const random = systemRandom
 
 interface Start {
-  readonly settings: NodeSettings & { readonly client: ClientModeSettings }
+  readonly settings: ClientNodeSettings
   readonly environment: NodeEnvironment
   readonly startup: Startup
   readonly client: KafkaClient
@@ -45,23 +44,20 @@ interface Start {
 
 type Links = Awaited<ReturnType<typeof openLinks>>
 
-/** Rejects with the first problem. What was started is in `startup`. */
+/** Waits for an unavailable destination, and rejects with any other problem. What was started is in `startup`. */
 export async function startClientNode(
-  settings: Start['settings'],
+  settings: ClientNodeSettings,
   environment: NodeEnvironment,
   startup: Startup,
 ): Promise<RunningNode> {
   const { logger } = environment
-  const { client, clusterId } = await connectToDestination(settings.client.destination, {
-    expectedClusterId: settings.clusterId,
-    clock,
-    random,
-    logger: logger.child({ component: 'destination' }),
+  const shared = { clock, random, logger: logger.child({ component: 'destination' }) }
+  const { client, clusterId, links } = await awaitDestination({ ...shared, settings, startup }, async attempt => {
+    const connected = await connectToDestination(settings, shared)
+    attempt.onStop('destination client', () => connected.client.close())
+    return { ...connected, links: await openLinks({ ...connected, settings, environment, startup: attempt }) }
   })
-  startup.onStop('destination client', () => client.close())
-  const start = { settings, environment, startup, client, clusterId }
-  const links = await openLinks(start)
-  const restUrl = await serveRest(start, links)
+  const restUrl = await serveRest({ settings, environment, startup, client, clusterId }, links)
   await links.members.start(advertisedUrl(settings.rest, restUrl))
   // Not awaited: the state topic may have no leader for a while, and REST reports that.
   links.engine.start().catch(error => logger.error('the link engine did not start', { error: messageOf(error) }))

@@ -175,7 +175,7 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
     const { nodes } = await install('lockstep', 'client', {
       ...clientValues(EDGE_NODE),
       // The destination is a Lockstep broker, which owns the default status topic.
-      config: { 'lockstep.client.status.topic': 'client-status' },
+      config: { 'lockstep.client.status.topic': '__lockstep_client_status' },
       links: [{ name: 'copy', configs, mirrors: ['orders'] }],
     })
     await hasRecords(EDGE_NODE, undefined, 'copy.orders')

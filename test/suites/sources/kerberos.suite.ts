@@ -9,6 +9,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { classArchive, quickJvm } from '../../support/kafka/class-archive.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
+import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { type ClientFile, ClientFileLinks } from '../../support/scenarios/client-file-links.ts'
@@ -16,6 +17,7 @@ import { chosenDestination, type Destination, startDestination } from '../../sup
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { Kdc, REALM } from '../../support/security/kdc.ts'
+import { writeSecretKey } from '../../support/security/secret-key-file.ts'
 
 const skip = skipWithout('java', 'kerberos')
 const opened = new Opened()
@@ -23,6 +25,7 @@ let folder: string
 let kdc: Kdc
 let links: ClientFileLinks
 let bootstrap: string
+let kafkaClusterId: string
 
 const jaas = (options: string): string => `com.sun.security.auth.module.Krb5LoginModule required ${options};`
 const withKeytab = (name: string, keytab: string): string =>
@@ -62,12 +65,13 @@ before(async () => {
         'sasl.kerberos.service.name': 'kafka',
         'connections.max.reauth.ms': '5000',
         'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-        'super.users': 'User:ANONYMOUS;User:keytab;User:cache',
+        'super.users': 'User:ANONYMOUS;User:keytab;User:cache;User:node',
       },
     }),
     startDestination(chosenDestination()),
     JavaDriver.start({ version: '4.3.1' }),
   ])
+  kafkaClusterId = kafka.clusterId
   links = new ClientFileLinks(
     node,
     {
@@ -99,6 +103,17 @@ test('each link of a node has its own principal', { skip }, async () => {
   const guest = await MirrorLink.create(links.node, 'guest', { bootstrap, configs })
   await rejects(guest.mirror('private'), /authoriz|may not/i)
   await MirrorLink.of(links.node, 'keytab').mirror('private')
+})
+
+test('a node in client mode authenticates to its destination with a keytab', { skip }, async () => {
+  const client = Object.entries(clientFile(withKeytab('node', await kdc.addPrincipal('node'))))
+  const properties = {
+    ...Object.fromEntries(client.map(([name, value]) => [`destination.${name}`, value])),
+    'lockstep.secret.key.file': await writeSecretKey(opened),
+  }
+  const node = await opened.add(LockstepNode.start({ clusterId: kafkaClusterId, properties }))
+  match(JSON.stringify(await node.rest.call('GET', '/topics')), /__lockstep_client_state/)
+  await node.stop()
 })
 
 test('a failed authentication names its cause', { skip }, async () => {

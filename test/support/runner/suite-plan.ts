@@ -101,6 +101,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'broker/share-groups',
   'broker/streams-word-count',
   'broker/transactions',
+  'client/client-connections',
   'client/client-standalone',
   'client/client-stops',
   'distribution/deployment',

@@ -49,7 +49,7 @@ export function signingRegion(
     }
     throw new AuthenticationAborted(
       `the host name ${host} contains no AWS region. ` +
-        `Set AWS_REGION in the node's environment, or the link property sasl.aws.region`,
+        `Set AWS_REGION in the node's environment, or the property sasl.aws.region`,
     )
   }
 }

@@ -17,6 +17,7 @@ import {
 import { isRefusal, missingPermission, type NeededPermission } from '../../../metadata/missing-permission.ts'
 import type { NodeSettings } from '../../settings.ts'
 import { SettingsError } from '../../settings-error.ts'
+import { destinationFailure } from '../await-destination.ts'
 import type { ClientModeSettings } from '../client-mode-settings.ts'
 import { connectToDestination } from '../destination-client.ts'
 import { missingOnGroup, missingOnTopic, missingOnTransactionalId } from './missing-permissions.ts'
@@ -53,10 +54,7 @@ export async function checkDestination(settings: NodeSettings, mode: ClientModeS
   const environment = { clock: systemClock, random: systemRandom, logger: silentLogger }
   let client: KafkaClient | undefined
   try {
-    const destination = await connectToDestination(mode.destination, {
-      ...environment,
-      expectedClusterId: settings.clusterId,
-    })
+    const destination = await connectToDestination({ ...settings, client: mode }, environment)
     client = destination.client
     const brokers = client.pool.brokers.map(({ id, host, port }) => `${id} (${host}:${port})`)
     report.facts.push(`The destination is cluster ${destination.clusterId}, with the brokers ${brokers.join(', ')}.`)
@@ -66,7 +64,7 @@ export async function checkDestination(settings: NodeSettings, mode: ClientModeS
     await probe(client, mode, report)
   } catch (error) {
     if (error instanceof SettingsError) return { ...report, problems: [...error.problems], isInvalid: true }
-    report.problems.push(`the destination cannot be used: ${messageOf(error)}`)
+    report.problems.push(destinationFailure(error))
   } finally {
     await client?.close()
   }
