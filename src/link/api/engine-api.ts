@@ -182,6 +182,8 @@ export interface MirrorView {
   /** The lag in time, divided by delete.retention.ms. Only for a compacted topic that is still mirrored. */
   readonly deleteRetentionRatio?: number | undefined
   readonly allowedActions: readonly string[]
+  /** What the state allows but the destination cannot do. The reason names an alternative. Absent if none. */
+  readonly refusedActions?: readonly { readonly action: string; readonly reason: string }[]
   /** The errors that block a state transition, such as a promote. They are cleared when it succeeds. */
   readonly stateTransitionErrors: readonly {
     readonly code: string

@@ -67,6 +67,8 @@ export interface Destination {
   staleReason?(): string | undefined
   /** Warns of a new mirror's limits and costs. Absent if every mirror is an exact copy that clients cannot write. */
   previewMirror?(mirror: PlannedMirror): Promise<readonly string[]>
+  /** Warns of records that only use up offsets, if consumers can read any. Absent if the destination writes none. */
+  fillerWarning?(topicId: Uuid): string | undefined
   /** `retentionMs` is how long the cluster keeps the offsets of an idle group. */
   readonly groups: DestinationGroups & { readonly retentionMs: number }
   /** Undefined if the cluster has no share groups (KIP-932). Their offsets are start offsets, without metadata. */

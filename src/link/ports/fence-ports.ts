@@ -20,6 +20,8 @@ export interface ExternalFence {
    * keep such a topic open to every principal.
    */
   obsoleteAllows(): readonly AclBinding[]
+  /** The principals that have a DENY WRITE only for the fence. Absent if the fence names no principal. */
+  deniedWriters?(topic: string): readonly string[]
 }
 
 export interface FenceAdmin {

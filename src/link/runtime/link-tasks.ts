@@ -10,7 +10,7 @@ import { copiedTopicConfigs } from '../config/topic-rules.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { topicOrigins } from '../remote/status/chain-rules.ts'
-import { isMirrorName, isOutage, trueConfigs } from '../remote/status/source-chain.ts'
+import { fencedWritersOf, isOutage, trueConfigs } from '../remote/status/source-chain.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { linkFacts } from '../remote/topics/topic-facts.ts'
@@ -226,9 +226,9 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const filters = parseAclFilters(link.configs.must('acl.filters'))
     const view = await link.status.recent()
     if (isOutage(view) && view.contents === undefined) throw view.error
-    const isMirrorAtSource = (topic: string) => isMirrorName(view, topic)
+    const fenceAtSource = (topic: string) => fencedWritersOf(view, topic)
     const { linkId, source, withheldAclChanges: withheldChanges } = link
-    return await syncAcls({ ...parts, linkId, source, filters, refusals, withheldChanges, isMirrorAtSource, signal })
+    return await syncAcls({ ...parts, linkId, source, filters, refusals, withheldChanges, fenceAtSource, signal })
   }
 }
 

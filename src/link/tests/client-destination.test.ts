@@ -44,6 +44,29 @@ test('only a dry run lets the destination read the source for its preview', asyn
   deepEqual((await create(false)).warnings, ['orders is not read'])
 })
 
+test('the dry runs of a link preview each mirror that auto-creation would add', async t => {
+  const { fixture, engine } = await linked(t)
+  for (const name of ['other', '__lockstep_client_state', 'excluded']) fixture.source.addTopic(name, 1)
+  const topicFilters = [
+    { name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' },
+    { name: 'excluded', patternType: 'LITERAL', filterType: 'EXCLUDE' },
+  ]
+  const automatic = new Map([
+    ['auto.create.mirror.topics.enable', 'true'],
+    ['auto.create.mirror.topics.filters', JSON.stringify({ topicFilters })],
+  ])
+  const expected = ['orders ends at 3', 'other ends at 0']
+  const changes = [...automatic].map(([name, value]) => ({ name, value, operation: 'SET' as const }))
+  deepEqual((await engine.alterLinkConfigs('west', changes, { validateOnly: true })).warnings, expected)
+  await engine.deleteLink('west', { force: false, validateOnly: false })
+  const request = { ...linkRequest('west'), configs: new Map([...linkRequest('west').configs, ...automatic]) }
+  const definition = { ...request, newMirrors: [mirrorRequest('orders')], deletedTopics: new Set<string>() }
+  deepEqual((await engine.checkDefinition(definition)).mirrorPreviews, expected)
+  const { warnings } = await engine.createLink(request, { validateOnly: true, validateLink: true })
+  deepEqual(warnings.slice(-2), expected)
+  deepEqual(engine.listLinks(), [])
+})
+
 test('a stop that the destination refuses is not recorded, also through the deletion of the link', async t => {
   const { fixture, engine, adapter, act } = await linked(t)
   await engine.createMirror('west', mirrorRequest('orders'))

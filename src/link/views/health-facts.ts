@@ -41,6 +41,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     taskErrors: runtime && link?.failure === undefined ? taskErrorsOf(context, record, runtime) : [],
     loop: record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : undefined,
     tombstoneRisk: tombstoneRisk(context, record, live),
+    fillerWarning: record.state === 'STOPPED' ? undefined : context.destination.fillerWarning?.(record.topicId),
     strandedRecords: runtime?.stranded.of(record)?.records,
   })
 }

@@ -38,6 +38,7 @@ export interface MirrorFacts {
   readonly taskErrors: readonly { readonly task: string; readonly message: string }[]
   readonly loop?: string | undefined
   readonly tombstoneRisk?: string | undefined
+  readonly fillerWarning?: string | undefined
   readonly strandedRecords?: number | undefined
 }
 
@@ -79,6 +80,7 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
   if (facts.failure !== undefined) yield ['MIRROR_FAILED', facts.failure]
   if (facts.transition !== undefined) yield ['IN_TRANSITION', facts.transition]
   if (facts.tombstoneRisk !== undefined) yield ['TOMBSTONES_AT_RISK', facts.tombstoneRisk]
+  if (facts.fillerWarning !== undefined) yield ['VISIBLE_FILLERS', facts.fillerWarning]
   if (facts.stateBlocker !== undefined)
     yield ['LINK_STATE_BLOCKED', `mirror actions cannot be recorded: ${facts.stateBlocker}`]
   if (!facts.isCoordinator)

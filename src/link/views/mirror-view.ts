@@ -12,7 +12,7 @@ import type {
 } from '../api/engine-api.ts'
 import type { HealthCode } from '../api/health-api.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
-import { supportsAction } from '../state/abilities.ts'
+import { NO_TAKEOVER, supportsAction } from '../state/abilities.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { allowedActionsOf } from '../state/transition.ts'
 import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
@@ -48,7 +48,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
     stateTimeMs: record.stateTimeMs,
     ...summarizeLag(lags, topic?.sourcePartitions),
     deleteRetentionRatio: deleteRetentionRatio(context, record, live),
-    allowedActions: record.stopping === undefined ? actionsOf(context, record) : ['failover', 'delete'],
+    ...actionsOf(context, record),
     stateTransitionErrors: record.state === 'PENDING_STOPPED' ? [...(topic?.promotion?.errors ?? [])] : [],
     stopPoints: record.stopPoints.map(({ partition, stopOffset, lastSourceEpoch, timeMs }) => ({
       partition,
@@ -61,15 +61,24 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
   }
 }
 
-/** Omits what the destination cannot do, and what needs the other half of a link where there is none. */
-function actionsOf({ desired, destination }: ViewParts, record: MirrorRecord): string[] {
+/** Omits what needs the other half of a link where there is none. */
+function actionsOf(
+  { desired, destination }: ViewParts,
+  record: MirrorRecord,
+): Pick<MirrorView, 'allowedActions' | 'refusedActions'> {
+  if (record.stopping !== undefined) return { allowedActions: ['failover', 'delete'] }
   // The repair of a failed mirror works on any link.
   const lacksPeer = record.state !== 'FAILED' && desired.link(record.linkId)?.mode !== 'BIDIRECTIONAL'
-  return allowedActionsOf(record).filter(
-    action =>
-      action === 'delete' ||
-      (supportsAction(destination, action) && !(lacksPeer && mirrorActions[action].bidirectional)),
+  const { allowedActions = [], refused } = Object.groupBy(
+    allowedActionsOf(record).filter(
+      action => action === 'delete' || !(lacksPeer && mirrorActions[action].bidirectional),
+    ),
+    action => (action === 'delete' || supportsAction(destination, action) ? 'allowedActions' : 'refused'),
   )
+  return {
+    allowedActions,
+    ...(refused && { refusedActions: refused.map(action => ({ action, reason: NO_TAKEOVER })) }),
+  }
 }
 
 /** Sorted by name. An undefined `linkId` or `status` matches all. */

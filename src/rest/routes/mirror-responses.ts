@@ -25,6 +25,7 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
         }
       : {}),
     allowed_actions: [...mirror.allowedActions],
+    ...(mirror.refusedActions && { refused_actions: [...mirror.refusedActions] }),
     max_lag: mirror.lagMax,
     total_lag: mirror.lagTotal,
     lag_ms: mirror.lagMs,

@@ -70,6 +70,7 @@ export function mirrorRoutes(app: RestApp, context: RestContext): void {
       return {
         ...mirrorData(mirror, { base, withErrors }),
         ...lagFieldsOf(context.engine.lagHistory, { link, topic }, request.query),
+        ...(context.guarantee !== undefined && { guarantee: context.guarantee }),
       }
     },
   )

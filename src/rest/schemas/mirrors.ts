@@ -69,6 +69,10 @@ export const MirrorData = item('KafkaMirrorData', {
   state_time_ms: Type.Integer(),
   mirror_state_transition_errors: Type.Optional(nullable(Type.Array(TransitionError))),
   allowed_actions: Type.Array(Type.String()),
+  /** Only in client mode: actions that the state allows but the mode cannot do. The reason names an alternative. */
+  refused_actions: Type.Optional(Type.Array(Type.Object({ action: Type.String(), reason: Type.String() }))),
+  /** Only in client mode, and not in lists: what the mirror keeps of its source. */
+  guarantee: Type.Optional(Type.String()),
   /** Null if the lag of a partition is unknown, or the mirror lacks source partitions. Earlier releases omit them. */
   max_lag: Type.Optional(nullable(Type.Integer())),
   total_lag: Type.Optional(nullable(Type.Integer())),

@@ -55,6 +55,10 @@ export class AclFence {
     return this.#denied.get(topic) !== undefined
   }
 
+  deniedWriters(topic: string): readonly string[] {
+    return this.#denied.get(topic) ?? []
+  }
+
   /** Fences a name, also before its topic exists. Resolves to the principals whose DENY was missing. */
   guard(topic: string): Promise<readonly string[]> {
     return this.#changes.call([topic, true])
@@ -153,7 +157,7 @@ export class AclFence {
   }
 
   #deniesOf(topic: string): AclBinding[] {
-    return this.#denied.get(topic)?.map(principal => denyWrite(topic, principal)) ?? []
+    return this.deniedWriters(topic).map(principal => denyWrite(topic, principal))
   }
 
   /** `coming` are grants that are about to be created. Resolves to the entries that it has created. */

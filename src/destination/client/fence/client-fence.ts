@@ -47,6 +47,10 @@ export class ClientFence implements ExternalFence, FenceAdmin {
     return []
   }
 
+  deniedWriters(topic: string): readonly string[] {
+    return this.acls.deniedWriters(topic)
+  }
+
   async restore(topicId: Uuid): Promise<readonly string[]> {
     const topic = this.#fenced(topicId)
     if (!topic) return []

@@ -56,7 +56,7 @@ export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): string
 function gapRemedy({ policy, mayWriteMarkers }: FillAbilities): string | undefined {
   if (policy.gaps === 'none') return 'To fill gaps, set lockstep.client.gap.fill to markers or transactions'
   if (policy.gaps === 'transactions' || mayWriteMarkers) return undefined
-  return "To fill gaps, grant the link's principal Alter on the cluster, or set lockstep.client.gap.fill=transactions"
+  return "To fill gaps, grant the nodes' principal Alter on the cluster, or set lockstep.client.gap.fill=transactions"
 }
 
 /** A leader validates the fillers of one partition on one core. */

@@ -7,10 +7,12 @@ import { LinkConfigs } from '../../config/link-configs.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { previewAutoCreation } from './auto-create-preview.ts'
+import type { PlannedLinkContext } from './planned-link.ts'
 
 /** Resolves when the new properties are in effect. Rejects, and changes nothing, if any of them is invalid. */
 export async function alterLinkConfigs(
-  context: Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'secrets' | 'logger' | 'reconcile'>,
+  context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets'>,
   subject: { link: string; changes: readonly LinkConfigChange[] },
   options: { validateOnly: boolean },
 ): Promise<AlterLinkReport> {
@@ -29,7 +31,8 @@ export async function alterLinkConfigs(
     context.logger.info('link properties changed', { link: link.name, keys, cleared: altered.cleared })
     await context.reconcile()
   }
-  return { warnings: altered.warnings, cleared: altered.cleared }
+  const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
+  return { warnings: [...altered.warnings, ...previews], cleared: altered.cleared }
 }
 
 function decided(

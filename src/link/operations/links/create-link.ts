@@ -7,22 +7,11 @@ import { linkError } from '../../api/errors.ts'
 import { linkNameQueue, type OperationContext } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { linkStateRecord } from '../../state/records/record-codec.ts'
+import { previewAutoCreation } from './auto-create-preview.ts'
 import { assertFree, checkRemote, planLink } from './check-link.ts'
+import type { PlannedLinkContext } from './planned-link.ts'
 
-type Context = Pick<
-  OperationContext,
-  | 'desired'
-  | 'journal'
-  | 'operations'
-  | 'destination'
-  | 'sources'
-  | 'secrets'
-  | 'clock'
-  | 'logger'
-  | 'runtime'
-  | 'reconcile'
-  | 'published'
->
+type Context = PlannedLinkContext & Pick<OperationContext, 'secrets' | 'published'>
 
 /** How long the creation of a bidirectional link waits for the link to appear in the status topic. */
 const publishedWithinMs = 10_000
@@ -52,6 +41,7 @@ export async function createLink(
       warnings.push(...found.checks.warnings)
       remoteClusterId = found.remoteClusterId
       linkId ??= found.peerLinkId
+      if (options.validateOnly) warnings.push(...(await previewAutoCreation(context, { name, configs })))
     } else warnings.push('The remote cluster was not contacted (validate_link=false).')
     const link: LinkRecord = {
       linkId: linkId ?? randomUuid(),

@@ -2,25 +2,23 @@
 
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { OperationalError } from '../../../core/errors.ts'
-import { ZERO_UUID } from '../../../core/uuid.ts'
 import type { DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { connectionSettings } from '../../config/connection-settings.ts'
 import { declaredConfigs, parseDeclaredConfigs } from '../../config/declared-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
 import type { SecretBox } from '../../ports/index.ts'
-import { SourceStatus } from '../../remote/status/source-status.ts'
 import { nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
 import { nameOwner } from '../../remote/topics/topic-facts.ts'
-import { type OperationContext, querySource } from '../../runtime/operation-context.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
-import type { LinkRecord } from '../../state/records/link-record.ts'
-import { type CreationContext, validateCreation } from '../mirrors/create-mirror.ts'
+import { validateCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
+import { previewAutoCreation } from './auto-create-preview.ts'
+import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
 import { returningTopic } from './source-topics.ts'
 
-type Context = CreationContext & Pick<OperationContext, 'sources' | 'secrets'>
+type Context = PlannedLinkContext & Pick<OperationContext, 'secrets'>
 
 const CONNECTION_KEY = /^(bootstrap\.servers|security\.protocol|sasl\.|ssl\.)/
 const CONCURRENT_CHECKS = 256
@@ -51,7 +49,9 @@ export async function checkDefinition(
     topic => existing && returningTopic(context, { link: existing, configs }, topic),
   )
   const checks = needsSource ? await checkAtSource(context, request, configs) : []
-  const mirrorPreviews = checks.flatMap(({ preview }) => preview)
+  const except = new Set(request.newMirrors.map(({ sourceTopicName }) => sourceTopicName))
+  const autoCreated = await previewAutoCreation(context, { name: request.name, configs, except })
+  const mirrorPreviews = [...checks.flatMap(({ preview }) => preview), ...autoCreated]
   return { ...wanted, recreatedTopics, mirrorErrors: checks.map(({ error }) => error), mirrorPreviews }
 }
 
@@ -62,21 +62,7 @@ async function checkAtSource(
   configs: LinkConfigs,
 ): Promise<{ error: string | null; preview: readonly string[] }[]> {
   if (configs.must('link.mode') === 'SOURCE') throw linkError('LINK_IS_SOURCE_SIDE', { link: name })
-  const existing = context.desired.linkByName(name)
-  let remoteClusterId = existing?.remoteClusterId
-  const source = context.sources.open(connectionSettings(configs, { name, remoteClusterId }))
-  const status = new SourceStatus({ source, clusterId: () => remoteClusterId, clock: context.clock })
-  try {
-    remoteClusterId = (await querySource(name, () => source.describeCluster())).clusterId
-    const link: LinkRecord = {
-      linkId: existing?.linkId ?? ZERO_UUID,
-      name,
-      mode: configs.must('link.mode'),
-      remoteClusterId,
-      createdTimeMs: 0,
-      deletingSinceMs: undefined,
-      configs: configs.overrides,
-    }
+  return await withPlannedLink(context, { name, configs }, async ({ link, source, status }) => {
     return await mapBounded(newMirrors, CONCURRENT_CHECKS, async mirror => {
       try {
         const mirrorTopic = mirrorNameOf(mirror, configs)
@@ -95,8 +81,5 @@ async function checkAtSource(
         throw error
       }
     })
-  } finally {
-    await status.close()
-    await source.close()
-  }
+  })
 }

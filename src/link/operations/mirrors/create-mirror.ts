@@ -229,6 +229,8 @@ export async function createDiscoveredMirror(
     const plan = await planDiscovered(context, { link, configs, source, mirrorTopic, signal }, request)
     // Auto-create retries a refused topic. Without validation, each attempt would write an intent and withdraw it.
     await validateCreation(context, plan.creation)
+    for (const warning of await previewMirror(context, { link, source }, plan.creation, { validateOnly: false }))
+      context.logger.warn(warning, { link: link.name, topic: mirrorTopic })
     await createPlanned(context, plan)
   })
 }

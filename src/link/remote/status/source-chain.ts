@@ -87,10 +87,11 @@ export function trueConfigs(
   return new Map(record.configs.map(({ name, value, overridden }) => [name, { value, overridden }]))
 }
 
-/** True if the source publishes a mirror of this name that is not stopped. */
-export function isMirrorName(view: SourceStatusView, topic: string): boolean {
+/** The principals that a mirror's write fence names. Undefined unless the source publishes a running mirror. */
+export function fencedWritersOf(view: SourceStatusView, topic: string): readonly string[] | undefined {
   const contents = view.kind === 'read' || view.kind === 'failed' ? view.contents : undefined
-  return contents?.mirrorsNamed(topic).some(isMirroring) ?? false
+  const mirror = contents?.mirrorsNamed(topic).find(isMirroring)
+  return mirror && (mirror.deniedWriters ?? [])
 }
 
 /** The topic's status record, if it is currently a mirror. */

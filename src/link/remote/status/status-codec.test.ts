@@ -164,7 +164,7 @@ test('a tagged field that a later version adds is passed over', () => {
   const { key, value } = sampleRecord('orders', 'ACTIVE')
   const body = value ?? Buffer.alloc(0)
   equal(body.at(-1), 0, 'no tagged fields are written by this version')
-  const extended = Buffer.concat([body.subarray(0, -1), Buffer.from([1, 0, 2, 7, 7])])
+  const extended = Buffer.concat([body.subarray(0, -1), Buffer.from([1, 99, 2, 7, 7])])
   deepEqual(decodeStatusRecord({ key, value: extended }), decodeStatusRecord({ key, value: body }))
 })
 

@@ -67,6 +67,7 @@ const mirrorTable = message({
     chain: array(struct({ clusterId: string(), topic: string(), topicId: uuid() })),
     chainEnd: string(),
     configs: array(struct({ name: string(), value: string({ nullable: '0+' }), overridden: bool() })),
+    deniedWriters: list(string, { tag: 0 }),
   },
 })
 
@@ -165,8 +166,8 @@ const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusC
     return { kind: 'link', key, record: { linkId: key.scope, ...link, ...more, ...optional } }
   },
   [statusKinds.mirror]: (key, body) => {
-    const { stateTimeMs, ...mirror } = mirrorTable.decode(body, version)
-    const of = { linkId: key.scope, mirrorTopic: key.name }
+    const { stateTimeMs, deniedWriters, ...mirror } = mirrorTable.decode(body, version)
+    const of = { linkId: key.scope, mirrorTopic: key.name, ...(deniedWriters.length > 0 && { deniedWriters }) }
     return { kind: 'mirror', key, record: { ...of, ...mirror, stateTimeMs: Number(stateTimeMs) } }
   },
   [statusKinds.reversal]: (key, body) => {

@@ -66,6 +66,8 @@ export interface MirrorStatus {
   readonly chainEnd: string
   /** Empty when STOPPED, because DescribeConfigs then returns the true values. */
   readonly configs: readonly PublishedConfig[]
+  /** The principals whose DENY WRITE on the topic belongs to its write fence. Absent if there are none. */
+  readonly deniedWriters?: readonly string[]
 }
 
 /** Where a mirror partition stopped, and the source epochs of its records. A restore starts from this. */

@@ -45,7 +45,7 @@ const publishedConfigs = [
 
 export interface WantedStatusParts {
   readonly desired: DesiredState
-  readonly destination: Pick<Destination, 'clusterId'> & Abilities
+  readonly destination: Pick<Destination, 'clusterId' | 'fence'> & Abilities
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
   readonly chains: KnownChains
   runtime(linkId: Uuid): { task(name: TaskName): WhatTask | undefined } | undefined
@@ -74,6 +74,7 @@ interface OfMirror {
   readonly linkName: string
   readonly chain: MirrorChain
   readonly configs: readonly PublishedConfig[]
+  readonly deniedWriters: readonly string[]
   readonly records: ReadonlyMap<string, StateRecord>
 }
 
@@ -114,10 +115,11 @@ export class WantedStatus {
       const isSame =
         !mayBeOutdated && known?.record === record && known.linkName === of.linkName && known.chain === of.chain
       const configs = isSame && !recheck ? known.configs : this.#configsOf(record)
+      const deniedWriters = destination.fence?.deniedWriters?.(record.mirrorTopic) ?? []
       const kept =
-        isSame && areEqual(configs, known.configs)
+        isSame && areEqual(configs, known.configs) && deniedWriters.join() === known.deniedWriters.join()
           ? known
-          : { ...of, configs, records: this.#encoded({ ...of, configs }) }
+          : { ...of, configs, deniedWriters, records: this.#encoded({ ...of, configs, deniedWriters }) }
       ofMirrors.set(text, kept)
       for (const [key, published] of kept.records) wanted.set(key, published)
     }
@@ -131,7 +133,7 @@ export class WantedStatus {
   }
 
   /** The mirror's own record and those of its stop points. */
-  #encoded({ record, linkName, chain, configs }: Omit<OfMirror, 'records'>): Map<string, StateRecord> {
+  #encoded({ record, linkName, chain, configs, deniedWriters }: Omit<OfMirror, 'records'>): Map<string, StateRecord> {
     const { linkId, mirrorTopic, topicId, state, stateEpoch, stateTimeMs, startOffsets } = record
     const of = { linkId, mirrorTopic, topicId }
     const mirror = mirrorStatusRecord({
@@ -144,6 +146,7 @@ export class WantedStatus {
       chain: chain.hops,
       chainEnd: chain.end,
       configs,
+      deniedWriters,
     })
     const records = new Map([[stateKeyText(mirrorStatusKey(linkId, mirrorTopic)), mirror]])
     if (record.reversal) {

@@ -10,7 +10,7 @@ import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { AclRefusals } from './acl-refusals.ts'
-import { withoutFenceAcls } from './fence-acls.ts'
+import { type FenceOf, withoutFenceAcls } from './fence-acls.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { formatAcl, isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
@@ -22,8 +22,7 @@ export interface AclSyncParts
   readonly linkId: MirrorRecord['linkId']
   readonly source: SourceCluster
   readonly filters: readonly AclFilter[]
-  /** True if the topic is a mirror at the source, and so may have the ACLs of a write fence. */
-  readonly isMirrorAtSource: (topic: string) => boolean
+  readonly fenceAtSource: FenceOf
   /** Kept from round to round. */
   readonly refusals: AclRefusals
   readonly withheldChanges: WithheldChanges
@@ -42,7 +41,7 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   if (here.kind === 'security-disabled')
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const blocks = parts.desired.link(parts.linkId)?.cutover?.blocks
-  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.isMirrorAtSource)
+  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.fenceAtSource)
   return await reconcile(parts, {
     atSource,
     present: new Set(here.acls.map(aclText)),

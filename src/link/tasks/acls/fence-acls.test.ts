@@ -15,17 +15,18 @@ const acl = (change: object = {}) => ({
 })
 
 test('the ACLs of a fence are left out where the topic is a mirror, and nothing else', () => {
-  const fence = [acl(), acl({ operation: 2, permissionType: 3 })]
+  const fence = [acl(), acl({ operation: 2, permissionType: 3 }), acl({ principal: 'User:app' })]
   const own = [
     acl({ resourceName: 'plain' }),
     acl({ principal: 'User:alice' }),
     acl({ operation: 3, permissionType: 3 }),
+    acl({ principal: 'User:app', operation: 2, permissionType: 3 }),
     acl({ patternType: 4 }),
     acl({ resourceType: 3 }),
     acl({ host: '10.0.0.1' }),
   ]
   deepEqual(
-    withoutFenceAcls([...fence, ...own], topic => topic === 'mirror'),
+    withoutFenceAcls([...fence, ...own], topic => (topic === 'mirror' ? ['User:app'] : undefined)),
     own,
   )
 })

@@ -12,18 +12,21 @@ const WRITE = 4
 const ALL = 2
 const DENY = 2
 
-/** Removes the fence ACLs of the topics for which `isMirror` is true. */
-export const withoutFenceAcls = (
-  acls: readonly AclBinding[],
-  isMirror: (topic: string) => boolean,
-): readonly AclBinding[] => acls.filter(acl => !(isOfFence(acl) && isMirror(acl.resourceName)))
+/** The principals that the write fence of a topic denies by name. Undefined if the topic is not a mirror. */
+export type FenceOf = (topic: string) => readonly string[] | undefined
+
+export const withoutFenceAcls = (acls: readonly AclBinding[], fenceOf: FenceOf): readonly AclBinding[] =>
+  acls.filter(acl => !isOfFence(acl, fenceOf))
 
 /** True if a link has synced the same ALLOW entry that a fence of this cluster puts on the topic. */
 export const hasSyncedAllow = (desired: DesiredState, topic: string): boolean =>
   desired.links().some(({ linkId }) => desired.ownsAcl(linkId, allowEveryone(topic)))
 
-/** True for DENY WRITE or ALLOW ALL that applies to every principal and host on one topic. */
-function isOfFence({ resourceType, patternType, principal, host, operation, permissionType }: AclBinding): boolean {
-  if (resourceType !== TOPIC || patternType !== LITERAL || principal !== 'User:*' || host !== '*') return false
-  return operation === (permissionType === DENY ? WRITE : ALL)
+/** A fence has DENY WRITE or ALLOW ALL for every principal, or DENY WRITE for those that it names. */
+function isOfFence(acl: AclBinding, fenceOf: FenceOf): boolean {
+  const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl
+  if (resourceType !== TOPIC || patternType !== LITERAL || host !== '*') return false
+  if (operation !== (permissionType === DENY ? WRITE : ALL)) return false
+  const denied = fenceOf(resourceName)
+  return denied !== undefined && (principal === 'User:*' || (permissionType === DENY && denied.includes(principal)))
 }

@@ -35,7 +35,7 @@ export class StoppedMirrorAccess {
     const acls = topics.length === 0 ? [] : here.acls
     // The ACLs of a write fence disappear when the stop completes, so they do not make another ACL the second one.
     const lasting = Map.groupBy(
-      withoutFenceAcls(acls, topic => pending.has(topic)),
+      withoutFenceAcls(acls, topic => (pending.has(topic) ? [] : undefined)),
       typeOf,
     )
     const patterns = new Map([...lasting].map(([type, ofType]) => [type, new Patterns(ofType)]))
