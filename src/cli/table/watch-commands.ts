@@ -17,7 +17,7 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
   },
   {
     path: 'verify',
-    text: 'compare mirror topics with their source, batch by batch; exit code 3 if they differ',
+    text: 'compare mirror topics with their source; exit code 3 if they differ',
     argument: '[topic...]',
     completes: ['mirrors'],
     options: [

@@ -4,6 +4,7 @@ import { reasonsAgainstMirrors } from '../../rest/schemas/mirror-blockers.ts'
 import type { SourceTopicData } from '../../rest/schemas/source-topics.ts'
 import { call, messageOf } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'
+import { clientGuarantee } from '../live/cluster-state.ts'
 import { Button } from '../parts/button.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { counted, numberText } from '../text/numbers.ts'
@@ -23,6 +24,7 @@ export function CreateMirrors({ link, close }: { readonly link: string; readonly
       Create {counted(chosen.value.length, 'mirror')}
     </Button>
   )
+  const needsDryRun = clientGuarantee.value !== undefined
   const canCreate = isPreview.value && outcomes.value?.length === total.value
   if (outcomes.value)
     return (
@@ -48,15 +50,22 @@ export function CreateMirrors({ link, close }: { readonly link: string; readonly
       foot={
         <>
           <Button onClick={close}>Cancel</Button>
-          <Button disabled={chosen.value.length === 0} onClick={() => create(chosen.peek(), true)}>
+          <Button
+            tone={needsDryRun ? 'primary' : 'plain'}
+            disabled={chosen.value.length === 0}
+            onClick={() => create(chosen.peek(), true)}
+          >
             Dry run
           </Button>
-          {createButton}
+          {needsDryRun ? null : createButton}
         </>
       }
     >
       <p>
-        Select the source topics to mirror. A mirror topic has the same partitions, offsets and records as its source.
+        Select the source topics to mirror.{' '}
+        {needsDryRun
+          ? `${clientGuarantee.value} The dry run shows whether each mirror can be exact, and what it costs.`
+          : 'A mirror topic has the same partitions, offsets and records as its source.'}
       </p>
       <SourceTopics link={link} isOffered={isPossible} chosen={chosen} explainsOthers />
     </Dialog>
@@ -105,7 +114,7 @@ function Outcomes(props: {
           <li key={topic}>
             <code>{topic}</code>
             {error === undefined ? (
-              <span>{[result, ...warnings].join('. ')}</span>
+              <span>{warnings.length === 0 ? result : `${result}. ${warnings.join(' ')}`}</span>
             ) : (
               <span class="bad-text">{error}</span>
             )}

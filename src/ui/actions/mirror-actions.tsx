@@ -4,6 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { findMirrorAction } from '../../core/mirror-actions.ts'
+import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import type { MirrorRow } from '../live/mirror-rows.ts'
 import { Button } from '../parts/button.tsx'
 import { ActionDialog } from './action-dialog.tsx'
@@ -18,7 +19,14 @@ const inOrder = (actions: ReadonlySet<string>): string[] =>
 
 type Acted = Pick<MirrorRow, 'name' | 'actions'>
 
-export function MirrorActions({ link, mirrors }: { readonly link: string; readonly mirrors: readonly Acted[] }) {
+interface MirrorActionsProps {
+  readonly link: string
+  readonly mirrors: readonly Acted[]
+  /** Shown as disabled buttons. */
+  readonly refused?: MirrorData['refused_actions']
+}
+
+export function MirrorActions({ link, mirrors, refused = [] }: MirrorActionsProps) {
   const requested = useSignal<{ readonly action: string; readonly topics: readonly string[] } | undefined>(undefined)
   const actionNames = inOrder(new Set(mirrors.flatMap(({ actions }) => actions)))
   const close = () => (requested.value = undefined)
@@ -38,6 +46,11 @@ export function MirrorActions({ link, mirrors }: { readonly link: string; readon
           </Button>
         )
       })}
+      {refused.map(({ action, reason }) => (
+        <Button key={action} disabled hint={reason}>
+          {textOf(action).label}
+        </Button>
+      ))}
       {requested.value === undefined ? null : requested.value.action === 'delete' ? (
         <DeleteMirrors link={link} topics={requested.value.topics} close={close} />
       ) : (

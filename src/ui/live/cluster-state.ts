@@ -2,7 +2,7 @@
  * What the page knows of the cluster: links with their figures, nodes, what has happened. Filled by the feed and by
  * asking; views read the signals.
  */
-import { batch, signal } from '@preact/signals'
+import { batch, computed, signal } from '@preact/signals'
 import type { NodeData, NodeDataList } from '../../rest/schemas/clusters.ts'
 import type { LinkData, LinkDataList } from '../../rest/schemas/links.ts'
 import { ApiError, call, messageOf } from '../api/api-client.ts'
@@ -21,6 +21,8 @@ const RETRY_MS = 2000
 /** undefined = not told yet. */
 export const links = signal<readonly LinkData[] | undefined>(undefined)
 export const nodes = signal<readonly NodeData[]>([])
+/** What a mirror keeps of its source. Defined only in client mode. */
+export const clientGuarantee = computed(() => nodes.value[0]?.guarantee)
 /** The newest first; samples of lags are not among them. */
 export const happened = signal<readonly HeardEvent[]>([])
 /** When links were last told (this machine's clock). */

@@ -49,6 +49,7 @@ const WORDS: Readonly<Record<string, string>> = {
   BROKERS_BEHIND: 'replicated slowly',
   BROKER_OUT_OF_SYNC: 'under-replicated',
   TOMBSTONES_AT_RISK: 'with tombstones at risk',
+  VISIBLE_FILLERS: 'with visible fillers',
   TASK_FAILING: 'with a failing task',
   LAGGING: 'lagging',
   NOT_CAUGHT_UP: 'catching up',

@@ -4,6 +4,7 @@ import { useEffect } from 'preact/hooks'
 import type { VerificationData } from '../../rest/schemas/verification.ts'
 import { call } from '../api/api-client.ts'
 import { linkPath, mirrorActionPath } from '../api/paths.ts'
+import { clientGuarantee } from '../live/cluster-state.ts'
 import { Button } from '../parts/button.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
@@ -49,7 +50,10 @@ export function MirrorVerification({ link, topic }: { readonly link: string; rea
       {found.value ? (
         <Result data={found.value} />
       ) : (
-        <p class="muted">Verification compares the mirror with its source, batch by batch.</p>
+        <p class="muted">
+          Verification compares the mirror with its source,{' '}
+          {clientGuarantee.value === undefined ? 'batch by batch' : 'by committed record'}.
+        </p>
       )}
     </section>
   )

@@ -7,6 +7,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { lagOf, mirrorHealthOf, reasonText } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { textOf } from '../actions/action-text.ts'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { ApiError, call } from '../api/api-client.ts'
 import { mirrorPath } from '../api/paths.ts'
@@ -79,7 +80,7 @@ export function MirrorView({ link, topic }: { readonly link: string; readonly to
           </div>
         </div>
         {/* The dialog of what has ended the mirror stays until it is closed. */}
-        <MirrorActions link={link} mirrors={isGone ? [] : [rowOf(mirror)]} />
+        <MirrorActions link={link} mirrors={isGone ? [] : [rowOf(mirror)]} refused={mirror.refused_actions} />
       </div>
       {isGone ? (
         <Notice tone="warn">
@@ -151,6 +152,7 @@ function Reasons({ mirror }: { readonly mirror: MirrorData }) {
       ))}
       {isShown ? null : <Notice tone={toneOf(mirror.mirror_status) === 'calm' ? 'calm' : 'warn'}>{reason}</Notice>}
       <Reversal reversal={mirror.reversal} />
+      <Refusals refused={mirror.refused_actions ?? []} />
       {mirror.held ? (
         <Notice tone="warn">The pending state transition is paused until you resume the mirror.</Notice>
       ) : null}
@@ -162,6 +164,16 @@ function Reasons({ mirror }: { readonly mirror: MirrorData }) {
         ),
       )}
     </>
+  )
+}
+
+function Refusals({ refused }: { readonly refused: NonNullable<MirrorData['refused_actions']> }) {
+  const [first] = refused
+  if (!first) return null
+  return (
+    <p class="muted">
+      Not possible: {refused.map(({ action }) => textOf(action).label).join(', ')}, because {first.reason}.
+    </p>
   )
 }
 

@@ -1,7 +1,7 @@
 /** The Lockstep nodes of the cluster: mode, version, what each leads, health. */
 import type { NodeData } from '../../rest/schemas/clusters.ts'
 import { DrainNode } from '../actions/drain-node.tsx'
-import { nodes } from '../live/cluster-state.ts'
+import { clientGuarantee, nodes } from '../live/cluster-state.ts'
 import { Nothing, Notice } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
 import { numberText } from '../text/numbers.ts'
@@ -24,6 +24,9 @@ export function NodesView() {
           <NodeCard key={node.node_id} node={node} />
         ))}
       </ul>
+      {clientGuarantee.value === undefined ? null : (
+        <p class="muted">The running nodes share the partitions. To drain or remove a node, stop it with SIGTERM.</p>
+      )}
     </div>
   )
 }
@@ -44,12 +47,6 @@ function NodeCard({ node }: { readonly node: NodeData }) {
       <dl class="facts">
         <dt>Mode</dt>
         <dd>{MODES[node.mode]}</dd>
-        {node.guarantee === undefined ? null : (
-          <>
-            <dt>Guarantee</dt>
-            <dd>{node.guarantee}</dd>
-          </>
-        )}
         <dt>Version</dt>
         <dd>{node.version ?? 'unknown'}</dd>
         <dt>REST</dt>
@@ -58,7 +55,8 @@ function NodeCard({ node }: { readonly node: NodeData }) {
         </dd>
         <dt>{node.mode === 'CLIENT' ? 'Writer of' : 'Leader of'}</dt>
         <dd>
-          {numberText(node.partitions_led)} partitions ({numberText(node.mirror_partitions_led)} in mirror topics)
+          {numberText(node.partitions_led)} partitions
+          {node.mode === 'CLIENT' ? '' : ` (${numberText(node.mirror_partitions_led)} in mirror topics)`}
         </dd>
       </dl>
     </li>

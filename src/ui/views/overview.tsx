@@ -17,7 +17,6 @@ import { LinkMap } from './link-map.tsx'
 
 export function Overview() {
   const found = links.value
-  const guarantee = nodes.value[0]?.guarantee
   const isCreating = useSignal(false)
   return (
     <div class="stack">
@@ -30,7 +29,6 @@ export function Overview() {
       {isCreating.value ? <CreateLink close={() => (isCreating.value = false)} /> : null}
       {connectionProblem.value === undefined ? null : <Notice tone="bad">{connectionProblem.value}</Notice>}
       {found === undefined ? <Nothing>Loading…</Nothing> : <Known links={found} />}
-      {guarantee === undefined ? null : <Notice tone="calm">{guarantee}</Notice>}
     </div>
   )
 }

@@ -3,6 +3,7 @@ import type { NodeData, NodeDataList } from '../../../rest/schemas/clusters.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
+import { wrapText } from '../../text-width.ts'
 
 const COLUMNS: readonly Column<NodeData>[] = [
   { heading: 'Node ID', key: 'node_id', value: row => row.node_id },
@@ -30,7 +31,8 @@ export const listNodes: CommandAction = async context => {
   // Scripts expect piped output to begin with the headings.
   if (format === 'human') terminal[terminal.outIsScreen ? 'out' : 'err'](`Cluster ID: ${await rest.clusterId()}\n`)
   printRows(context, nodes, { columns: COLUMNS, empty: 'No nodes.' })
-  if (format === 'human' && nodes[0]?.guarantee !== undefined) terminal.err(`${nodes[0].guarantee}\n`)
+  const guarantee = nodes[0]?.guarantee
+  if (format === 'human' && guarantee !== undefined) terminal.err(`${wrapText(guarantee, terminal.columns())}\n`)
 }
 
 export async function readNodes({ rest }: CommandContext): Promise<readonly NodeData[]> {
