@@ -245,4 +245,38 @@ export const dashboardSections: readonly DashboardSection[] = [
       },
     ],
   },
+  {
+    title: 'Client mode',
+    panels: [
+      {
+        title: 'Nodes without a lease',
+        text: '1 while the node may not write to the destination. A rebalance suspends the lease briefly.',
+        kind: 'state-timeline',
+        queries: { '{{instance}}': `1 - max by (instance) (lockstep_client_mode_lease{${ofCluster}})` },
+        redFrom: 1,
+      },
+      {
+        title: 'Nodes in the group',
+        text: 'As each node has last seen it. Frequent changes mean that a node keeps losing its session.',
+        kind: 'timeseries',
+        queries: { '{{instance}}': `max by (instance) (lockstep_client_mode_nodes{${ofCluster}})` },
+      },
+      {
+        title: 'Assigned partitions',
+        text: 'The mirror partitions that each node writes.',
+        kind: 'timeseries',
+        queries: { '{{instance}}': `max by (instance) (lockstep_client_mode_partitions{${ofCluster}})` },
+      },
+      {
+        title: 'Mirrors with visible fillers',
+        text: 'Consumers of these mirrors can read records that only use up offsets.',
+        kind: 'timeseries',
+        queries: {
+          '{{link}}':
+            'count by (link) (max by (cluster, link, topic) ' +
+            `(lockstep_mirror_health_reason{${ofMirrors},reason="VISIBLE_FILLERS"}))`,
+        },
+      },
+    ],
+  },
 ]

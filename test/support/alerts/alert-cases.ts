@@ -397,4 +397,37 @@ const joinedCases: readonly AlertCase[] = [
   },
 ]
 
-export const alertCases: readonly AlertCase[] = [...mirrorCases, ...linkCases, ...nodeCases, ...joinedCases]
+const clientModeCases: readonly AlertCase[] = [
+  {
+    alert: 'LockstepNodeWithoutLease',
+    // The other node loses its lease only during rebalances.
+    series: {
+      [`lockstep_client_mode_lease{${node}}`]: '1x9 0x20',
+      [`lockstep_client_mode_lease{${other}}`]: '1x9 0 1 0 0 1x10',
+    },
+    quiet: 11,
+    fires: 13,
+    labels: ofNode,
+  },
+  {
+    alert: 'LockstepVisibleFillers',
+    series: { [reasonIs('VISIBLE_FILLERS')]: '_x10 1x70' },
+    quiet: 68,
+    fires: 72,
+    labels: ofMirror,
+  },
+  {
+    alert: 'LockstepMirrorDegraded',
+    series: { [healthIs('DEGRADED')]: forMinutes(30), [reasonIs('VISIBLE_FILLERS')]: '_x10 1x30' },
+    quiet: 28,
+    fires: 'never',
+  },
+]
+
+export const alertCases: readonly AlertCase[] = [
+  ...mirrorCases,
+  ...linkCases,
+  ...nodeCases,
+  ...joinedCases,
+  ...clientModeCases,
+]

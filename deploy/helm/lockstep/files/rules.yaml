@@ -20,7 +20,7 @@ groups:
       - alert: LockstepMirrorDegraded
         expr: |
           count by (cluster, link, reason) (
-            lockstep_mirror_health_reason{reason!~"TASK_FAILING|TOMBSTONES_AT_RISK|LAGGING|NOT_CAUGHT_UP|IN_TRANSITION"}
+            lockstep_mirror_health_reason{reason!~"TASK_FAILING|TOMBSTONES_AT_RISK|VISIBLE_FILLERS|LAGGING|NOT_CAUGHT_UP|IN_TRANSITION"}
             and on (cluster, link, topic)
             lockstep_mirror_health{health="DEGRADED"} == 1
           )
@@ -326,3 +326,21 @@ groups:
           summary: "{{ $value }} partitions of ordinary topics remain on Lockstep nodes"
           description: "They go offline with the node if they have no other replica."
           runbook: docs/alerts.md#lockstepforeignpartitions
+  - name: lockstep-client-mode
+    rules:
+      - alert: LockstepNodeWithoutLease
+        expr: max by (cluster, instance) (lockstep_client_mode_lease) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} may not write to the destination"
+          description: "The node is not a member of the group of nodes. It mirrors nothing, and any other nodes have its partitions."
+          runbook: docs/alerts.md#lockstepnodewithoutlease
+      - alert: LockstepVisibleFillers
+        expr: max by (cluster, link, topic) (lockstep_mirror_health_reason{reason="VISIBLE_FILLERS"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Mirror {{ $labels.topic }} has held visible fillers for an hour"
+          description: "Consumers can read records that the source does not have. Filler tombstones also block a promote or failover."
+          runbook: docs/alerts.md#lockstepvisiblefillers
