@@ -53,7 +53,8 @@ export function buildRawBatch(
   let maxTimestamp = baseTimestamp
   let bytesMax = HEADER_BYTES
   for (const { content } of records) bytesMax += RECORD_OVERHEAD_BYTES_MAX + content.length
-  const plain = allocate(bytesMax)
+  // The caller holds that memory until its write ends, and compressed records can expand a hundredfold.
+  const plain = compression === 'none' ? allocate(bytesMax) : Buffer.allocUnsafe(bytesMax)
   let position = HEADER_BYTES
   let offsetDelta = 0
   for (const { timestamp, content } of records) {
