@@ -82,6 +82,20 @@ test('a stop that the destination refuses is not recorded, also through the dele
   equal((await act('failover', false))?.errorMessage, null)
 })
 
+test('a failover that accepts the fillers overrides the refusal, and the link can then be deleted', async t => {
+  const { fixture, engine, adapter, act } = await linked(t)
+  await engine.createMirror('west', mirrorRequest('orders'))
+  await fixture.mirrorAll()
+  adapter.refusal = 'it has fillers'
+  match((await act('failover', true))?.errorMessage ?? '', /--accept-fillers/)
+  for (const validateOnly of [true, false]) {
+    const request = { selection: { names: ['orders'] }, validateOnly, acceptFillers: true }
+    equal((await engine.alterMirrors('west', 'failover', request))[0]?.errorMessage, null)
+  }
+  equal(engine.describeMirror('west', 'orders').status, 'STOPPED')
+  await engine.deleteLink('west', { force: false, validateOnly: false })
+})
+
 test('the fence learns of a synced config at once, and retention spares a compacted topic', async t => {
   const { fixture, engine, topic, adapter, act } = await linked(t)
   topic.configs.set('cleanup.policy', { value: 'delete', overridden: true })
