@@ -224,11 +224,26 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       await there.produce(topic, { transaction: { id: 'lost', end: 'open' }, generate: { count: 60, keys: 60 } })
       await assertMirrored(topic)
       const [committed, ranges] = await Promise.all([readCommitted(there, topic), rangesOf(there, topic)])
+      const before = await Promise.all(ranges.map(({ partition }) => producersOf(topic, partition)))
       await source.node(1).kill()
       await link().must('failover', [topic])
       await waitForStatus(topic, 'STOPPED', TAKEOVER_WAIT)
       await assertHoldsExactly(here, topic, committed)
-      await assertWritable(topic, ranges)
+      const described = await runningNode().rest.call('GET', `/links/${LINK}/mirrors/${topic}`)
+      const points = (described as { stop_points: { partition: number; stop_offset: number }[] }).stop_points
+      deepStrictEqual(
+        new Map(points.map(({ partition, stop_offset }) => [partition, stop_offset])),
+        new Map(ranges.map(({ partition, end }) => [partition, end])),
+      )
+      // Each partition's node was killed, so one marker raises the epoch of its batches, and shuts out late ones.
+      for (const [index, { partition }] of ranges.entries()) {
+        const id = before[index]?.find(({ lastSequence }) => lastSequence >= 0)?.producerId
+        strictEqual((await producersOf(topic, partition)).find(({ producerId }) => producerId === id)?.epoch, 1)
+      }
+      await assertWritable(
+        topic,
+        ranges.map(range => ({ ...range, end: range.end + 1 })),
+      )
       await assertGroupAt(offsets)
     }),
   )
@@ -245,6 +260,12 @@ async function rangesOf(side: TopicSide, topic: string): Promise<Range[]> {
   const { partitions } = await side.describe(topic)
   return partitions.map(({ partition, logStart, lastStable }) => ({ partition, start: logStart, end: lastStable }))
 }
+
+const producersOf = (
+  topic: string,
+  partition: number,
+): Promise<{ producerId: number; epoch: number; lastSequence: number }[]> =>
+  fixture.here.call('admin-transactions', { op: 'producers', partition: `${topic}-${partition}` })
 
 async function assertMirrored(topic: string, wait = WAIT): Promise<void> {
   const { there, here } = fixture
