@@ -8,7 +8,11 @@ import { openClientDestination } from '../../destination/client/client-destinati
 import { nodeIdOf } from '../../destination/client/members/assignment.ts'
 import { clientInboxTopicName, clientStateTopicName } from '../../destination/client/members/names.ts'
 import { openMembers } from '../../destination/client/members/open-members.ts'
+import { startOwnRetention } from '../../destination/client/own-retention.ts'
+import { linkRetentionGate } from '../../destination/link-retention-gate.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
+import type { Engine } from '../../link/index.ts'
+import type { Destination, DestinationTopic } from '../../link/ports/index.ts'
 import { emptyImage } from '../../metadata/metadata-image.ts'
 import { NodeCallService } from '../calls/node-call-service.ts'
 import { NodeCalls } from '../calls/node-calls.ts'
@@ -102,9 +106,26 @@ async function openLinks({ settings, environment: { logger }, startup, client }:
     observe: sources.observe,
   })
   startup.onStop('link engine', () => engine.stop())
+  const retention = startOwnRetention({
+    ...shared,
+    destination,
+    mirrors: () => mirrorsWithOwnRetention(engine, destination),
+    intendedConfigs: topicId => engine.fences.trueConfigs(topicId),
+  })
+  startup.onStop('retention', async () => retention.cancel())
   const { finishCalls } = destination
   const nodeCalls = new NodeCallService({ terms: membership, engine: engine.nodeService, finishCalls })
   return { members, destination, engine, tunnels, forwarding, nodeCalls, sources }
+}
+
+function mirrorsWithOwnRetention(engine: Engine, destination: Destination): DestinationTopic[] {
+  const { mayDelete } = linkRetentionGate(
+    (topicId, topic) => engine.writeStatus(topicId, topic),
+    () => undefined,
+  )
+  return (engine.replayed ? engine.listMirrors({ link: undefined, status: 'ACTIVE' }) : [])
+    .flatMap(mirror => destination.topic(mirror.mirrorTopicName) ?? [])
+    .filter(({ topicId, name }) => mayDelete(topicId, name))
 }
 
 /** Resolves to the URL that it listens on. */
