@@ -11,36 +11,17 @@ import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { hasFailed, keepsDeletedKeys } from '../../support/differential/compare.ts'
 import { randomHistory, roundCount } from '../../support/differential/history.ts'
 import { knownCases } from '../../support/differential/known-cases.ts'
+import { cleaner, createLinks, forgetfulSource, roundMsMin } from '../../support/differential/settings.ts'
 import { Wave } from '../../support/differential/wave.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { chosenRounds, integerBelow } from '../../support/scenarios/chance.ts'
 import { chosenDestination, startDestination } from '../../support/scenarios/destination.ts'
 import { type MirrorFixture, startMirrorFixture } from '../../support/scenarios/mirror-fixture.ts'
-import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 
 const skip = skipWithout('java')
 const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
 const count = chosenRounds(60)
-/** Segments roll, and producers and tombstones expire, by the broker's clock. No assertion depends on this. */
-const roundMsMin = 700
-
-const cleaner = { 'log.cleaner.backoff.ms': '200', 'log.cleaner.dedupe.buffer.size': '2097152' }
-const forgetfulSource = {
-  ...cleaner,
-  'log.index.size.max.bytes': '4096',
-  'log.initial.task.delay.ms': '0',
-  'log.retention.check.interval.ms': '1000',
-  'producer.id.expiration.ms': '500',
-  'producer.id.expiration.check.interval.ms': '300',
-  'quota.window.num': '2',
-}
-const syncs = {
-  'topic.config.sync.ms': '2000',
-  'consumer.offset.sync.enable': 'true',
-  'consumer.offset.sync.ms': '2000',
-  'consumer.offset.group.filters': '{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}',
-}
 
 let fixture: MirrorFixture
 
@@ -48,16 +29,9 @@ before(async () => {
   if (skip !== false) return
   const destination = startDestination(chosenDestination(), cleaner)
   fixture = await startMirrorFixture(sourceVersion(), { properties: forgetfulSource, destination })
-  const { bootstrap } = fixture.cluster
-  await MirrorLink.create(fixture.node, 'synced', { bootstrap, configs: syncs })
-  const independent = { ...syncs, 'topic.config.sync.include': 'delete.retention.ms' }
-  await MirrorLink.create(fixture.node, 'independent', { bootstrap, configs: independent })
+  await createLinks(fixture.node, fixture.cluster.bootstrap)
 })
 after(() => fixture?.close())
-
-function assertNoFailures({ failures }: Wave): void {
-  ok(failures.size === 0, `${failures.size} histories failed:\n${[...failures.values()].join('\n')}`)
-}
 
 test('markers and tombstones that the source removes during a pause are repaired and reported', { skip }, async () => {
   const wave = new Wave(fixture, knownCases)
@@ -66,9 +40,9 @@ test('markers and tombstones that the source removes during a pause are repaired
   await wave.caughtUp()
   await wave.playRound(1)
   await wave.finish()
-  assertNoFailures(wave)
+  wave.assertNoFailures()
   for (const { topic, incident } of knownCases) {
-    const seen = wave.observations.get(topic)
+    const seen = wave.observations.get(`${topic}-0`)
     ok(
       seen?.events.some(({ event }) => event === incident),
       `${topic} has no ${incident} incident`,
@@ -105,5 +79,5 @@ test(`every difference has an incident in ${count} random histories from seed ${
     `without room for markers: ${seen.filter(hasFailed).length}, for tombstones: ` +
       `${seen.filter(keepsDeletedKeys).length}`,
   )
-  assertNoFailures(wave)
+  wave.assertNoFailures()
 })

@@ -7,9 +7,11 @@ import { fileURLToPath } from 'node:url'
 import { cached } from '../cache.ts'
 import { runTool } from '../child-process.ts'
 import {
+  type ClientPlace,
   type ClientReader,
   type ClientSecurity,
   type ClientWriter,
+  type Isolation,
   inOrder,
   type PlacedRecord,
   type TransactionalWriter,
@@ -35,13 +37,19 @@ async function run(command: string, args: readonly string[], input = ''): Promis
   return stdout
 }
 
+/** Reads all partitions of the topics to their ends. */
+export async function readTopicsInPython(
+  { bootstrap, auth }: ClientPlace,
+  topics: readonly string[],
+  isolation: Isolation,
+): Promise<Record<string, PlacedRecord[]>> {
+  const request = { bootstrap, topics, isolation, config: librdkafkaProperties(auth) }
+  return JSON.parse(await run(await python(), [script, 'read'], JSON.stringify(request)))
+}
+
 export const confluentReader: ClientReader = {
   name: 'confluent-kafka',
-  read: async ({ bootstrap, auth }, topic, isolation) => {
-    const request = { bootstrap, topic, isolation, config: librdkafkaProperties(auth) }
-    const printed = await run(await python(), [script, 'read'], JSON.stringify(request))
-    return inOrder(JSON.parse(printed) as PlacedRecord[])
-  },
+  read: async (place, topic, isolation) => inOrder((await readTopicsInPython(place, [topic], isolation))[topic] ?? []),
 }
 
 export const confluentWriter: ClientWriter = {

@@ -24,21 +24,20 @@ def read(request):
         "receive.message.max.bytes": 100000000,
         **request["config"],
     })
-    partitions = consumer.list_topics(request["topic"], timeout=60).topics[request["topic"]].partitions
+    records = {topic: [] for topic in request["topics"]}
+    unfinished = {(topic, index) for topic in records for index in consumer.list_topics(topic, timeout=60).topics[topic].partitions}
     # From the low watermark at once: reading from an offset that is gone would first be reset to the end.
     starts = []
-    for partition in partitions:
-        low, _ = consumer.get_watermark_offsets(TopicPartition(request["topic"], partition), timeout=60)
-        starts.append(TopicPartition(request["topic"], partition, low))
+    for topic, partition in unfinished:
+        low, _ = consumer.get_watermark_offsets(TopicPartition(topic, partition), timeout=60)
+        starts.append(TopicPartition(topic, partition, low))
     consumer.assign(starts)
-    unfinished = set(partitions)
-    records = []
     while unfinished:
         message = consumer.poll(60)
         if message is None:
             raise RuntimeError("no end of partitions %s" % unfinished)
         if message.error() is None:
-            records.append({
+            records[message.topic()].append({
                 "partition": message.partition(),
                 "offset": message.offset(),
                 "timestamp": message.timestamp()[1],
@@ -47,7 +46,7 @@ def read(request):
                 "headers": [[name, text(value)] for name, value in message.headers() or []],
             })
         elif message.error().code() == KafkaError._PARTITION_EOF:
-            unfinished.discard(message.partition())
+            unfinished.discard((message.topic(), message.partition()))
         else:
             raise KafkaException(message.error())
     consumer.close()

@@ -1,14 +1,11 @@
 /** The rules of the differential test: how a mirror may differ from its source, and which incident must say so. */
 import { isDeepStrictEqual } from 'node:util'
+import type { ClientRecord } from '../clients/client-record.ts'
 import type { HistoryEntry } from '../scenarios/mirror-link.ts'
-import type { TopicRun } from './topic-run.ts'
+import { firstOpenOffset, type Ledger, type TopicRun } from './topic-run.ts'
 
-interface SeenRecord {
+export interface SeenRecord extends ClientRecord {
   readonly offset: number
-  readonly key: string
-  readonly value: string | null
-  readonly timestamp: number
-  readonly isRepair: boolean
 }
 
 interface Read {
@@ -18,8 +15,8 @@ interface Read {
   readonly records: readonly SeenRecord[]
 }
 
-/** What Kafka's Java clients see of a topic. */
-export interface TopicView {
+/** What Kafka's Java clients see of a partition. */
+export interface PartitionView {
   readonly committed: Read
   readonly uncommitted: Read
   readonly configs: Readonly<Record<string, string>>
@@ -28,21 +25,47 @@ export interface TopicView {
 
 export interface Observation {
   readonly run: TopicRun
-  readonly source: TopicView
-  readonly mirror: TopicView
+  readonly partition: number
+  readonly ledger: Ledger
+  readonly source: PartitionView
+  readonly mirror: PartitionView
+  /** The mirror's records as further consumers read them, by consumer. */
+  readonly otherReads: Readonly<Record<string, readonly SeenRecord[]>>
   readonly events: readonly HistoryEntry[]
   readonly isStopped: boolean
 }
 
+export interface Rules {
+  /** What must never be seen, not even for a moment. */
+  readonly violations: (seen: Observation) => Generator<string>
+  /** What must be gone once both ends have settled. */
+  readonly differences: (seen: Observation) => Generator<string>
+}
+
+/** For the modes that copy batches unchanged, and histories of one partition. */
+export const batchRules: Rules = { violations, differences }
+
 const hasIncident = ({ events }: Observation, kind: string, text = ''): boolean =>
   events.some(({ event, reason }) => event === kind && reason.includes(text))
 
-const namesOffset = ({ events }: Observation, kind: string, offset: number): boolean =>
+export const namesOffset = ({ events }: Observation, kind: string, offset: number): boolean =>
   events
     .flatMap(({ event, reason }) => (event === kind ? [...reason.matchAll(/offsets (\d+) to (\d+)/g)] : []))
     .some(([, from, to]) => Number(from) <= offset && offset <= Number(to))
 
-const sourceStart = ({ source, run }: Observation): number => Math.max(source.uncommitted.start, run.deletedBelow)
+const sourceStart = ({ source, run, partition }: Observation): number =>
+  Math.max(source.uncommitted.start, partition === 0 ? run.deletedBelow : 0)
+
+export const isRepair = ({ headers }: SeenRecord): boolean => headers.some(([name]) => name === 'lockstep.repair')
+
+/** A repair must be reported, and delete a key that a producer has deleted. */
+export const isRightRepair = (seen: Observation, { key, value }: SeenRecord): boolean =>
+  value === null &&
+  hasIncident(seen, 'lost_tombstone') &&
+  seen.ledger.values().some(one => one.key === key && one.value === null && one.transaction.outcome === 'committed')
+
+export const isSuperseded = (ledger: Ledger, offset: number, key: string | null): boolean =>
+  ledger.entries().some(([later, one]) => later > offset && one.key === key && one.transaction.outcome === 'committed')
 
 const at = ({ records }: Read, offset: number) => records.find(record => record.offset === offset)
 
@@ -53,32 +76,26 @@ export const keepsDeletedKeys = (seen: Observation): boolean => hasIncident(seen
 
 export const isBehind = (seen: Observation): boolean => seen.run.history.ending === 'failover-behind' || hasFailed(seen)
 
-/** What must never be seen, not even for a moment. */
-export function* violations(seen: Observation): Generator<string> {
+function* violations(seen: Observation): Generator<string> {
   const { mirror, run } = seen
-  for (const { offset, isRepair } of mirror.committed.records) {
+  for (const { offset } of mirror.committed.records.filter(record => !isRepair(record))) {
     const outcome = run.ledger.get(offset)?.transaction.outcome
-    if (!isRepair && outcome !== 'committed') yield `read_committed returns the ${outcome} record at ${offset}`
+    if (outcome !== 'committed') yield `read_committed returns the ${outcome} record at ${offset}`
   }
-  for (const { offset, key, value, isRepair } of mirror.uncommitted.records) {
+  for (const record of mirror.uncommitted.records) {
+    const { offset, key, value } = record
     const written = run.ledger.get(offset)
-    const wasDeleted = () =>
-      run.ledger.values().some(one => one.key === key && one.value === null && one.transaction.outcome === 'committed')
-    const isRight = isRepair
-      ? value === null && wasDeleted() && hasIncident(seen, 'lost_tombstone')
-      : written?.key === key && written.value === value
+    const isRight = isRepair(record) ? isRightRepair(seen, record) : written?.key === key && written.value === value
     if (!isRight) yield `no producer wrote ${key}=${value} at ${offset}`
   }
 }
 
-/** What must be gone once both ends have settled. */
-export function* differences(seen: Observation): Generator<string> {
+function* differences(seen: Observation): Generator<string> {
   const { source, mirror, run, isStopped } = seen
   yield* missingRecords(seen)
   yield* hiddenRecords(seen)
   if (isBehind(seen) && !isStopped) return
-  const [firstOpen = mirror.uncommitted.end] =
-    run.ledger.entries().find(([, one]) => one.transaction.outcome === 'open') ?? []
+  const firstOpen = firstOpenOffset(run.ledger) ?? mirror.uncommitted.end
   if (mirror.committed.end < firstOpen) yield `read_committed hangs at ${mirror.committed.end}`
   if (isBehind(seen)) return
   if (!isStopped && mirror.uncommitted.end !== source.uncommitted.end)
@@ -97,12 +114,10 @@ function* missingRecords(seen: Observation): Generator<string> {
     const [there, here] = [at(source.uncommitted, offset), at(mirror.uncommitted, offset)]
     if (there && here && !isDeepStrictEqual(there, here)) yield `the records at ${offset} differ`
     if (here || offset >= mirroredEnd(seen)) continue
-    const isSuperseded = run.ledger
-      .entries()
-      .some(([later, one]) => later > offset && one.key === key && one.transaction.outcome === 'committed')
     const isAborted =
       transaction.outcome === 'aborted' || (offset < sourceStart(seen) && namesOffset(seen, 'lost_marker', offset))
-    const isCleanable = run.policy.includes('compact') && (isSuperseded || value === null || isAborted)
+    const isCleanable =
+      run.policy.includes('compact') && (isSuperseded(run.ledger, offset, key) || value === null || isAborted)
     const isDeleted =
       offset < sourceStart(seen) && (run.history.retention === 'synced' || namesOffset(seen, 'out_of_range', offset))
     if (!isCleanable && !isDeleted) yield `the mirror lacks the record at ${offset}`
@@ -112,7 +127,7 @@ function* missingRecords(seen: Observation): Generator<string> {
 /** Committed records that the mirror holds and does not return to a read_committed consumer. */
 function* hiddenRecords(seen: Observation): Generator<string> {
   const { source, mirror, run } = seen
-  const held = mirror.uncommitted.records.filter(({ isRepair }) => !isRepair)
+  const held = mirror.uncommitted.records.filter(record => !isRepair(record))
   const lastTransactions = new Map(
     held.map(({ offset }) => run.ledger.get(offset)).map(one => [one?.producer, one?.transaction]),
   )
@@ -128,19 +143,20 @@ function* hiddenRecords(seen: Observation): Generator<string> {
   }
 }
 
-function* keyDifferences(seen: Observation): Generator<string> {
+export function* keyDifferences(seen: Observation): Generator<string> {
   const { source, mirror } = seen
   const valuesOf = ({ records }: Read) =>
     new Map(records.filter(({ offset }) => offset >= sourceStart(seen)).map(({ key, value }) => [key, value]))
   const [there, here] = [valuesOf(source.committed), valuesOf(mirror.committed)]
   for (const key of new Set([...there.keys(), ...here.keys()])) {
+    if (key === null) continue
     const [expected, actual] = [there.get(key) ?? null, here.get(key) ?? null]
     if (expected !== actual && !(expected === null && keepsDeletedKeys(seen)))
       yield `key ${key} is ${expected} at the source and ${actual} at the mirror`
   }
 }
 
-function* syncDifferences({ source, mirror, run, isStopped }: Observation): Generator<string> {
+export function* syncDifferences({ source, mirror, run, isStopped }: Observation): Generator<string> {
   const keys = ['cleanup.policy', 'delete.retention.ms', 'message.timestamp.type']
   // In joined mode these are overridden while mirroring.
   if (isStopped)
@@ -155,17 +171,19 @@ function* syncDifferences({ source, mirror, run, isStopped }: Observation): Gene
       `${JSON.stringify(mirror.group)} at the mirror`
 }
 
+const shortened = (value: string | null): string => value?.slice(0, 6) ?? ''
+
 /** Everything that is needed to understand a failure. */
-export function describeObservation({ run, source, mirror, events }: Observation): string {
+export function describeObservation({ run, ledger, source, mirror, events }: Observation): string {
   const text = ({ start, end, records }: Read) =>
     `[${start}, ${end}) ` +
-    `${records.map(one => `${one.offset}:${one.key}=${one.value ?? ''}${one.isRepair ? '*' : ''}`).join(' ')}`
-  const written = [...run.ledger].map(
+    `${records.map(one => `${one.offset}:${one.key}=${shortened(one.value)}${isRepair(one) ? '*' : ''}`).join(' ')}`
+  const written = [...ledger].map(
     ([offset, { key, value, producer, transaction }]) =>
-      `${offset}:${key}=${value ?? ''}${producer === undefined ? '' : `(${producer} ${transaction.outcome})`}`,
+      `${offset}:${key}=${shortened(value)}${producer === undefined ? '' : `(${producer} ${transaction.outcome})`}`,
   )
   return [
-    `history: ${JSON.stringify({ ...run.history, rounds: undefined })}`,
+    `history: ${JSON.stringify({ ...run.history, prelude: undefined, rounds: undefined })}`,
     `written: ${written.join(' ')}`,
     `source: ${text(source.uncommitted)}`,
     `mirror: ${text(mirror.uncommitted)}`,

@@ -1,17 +1,44 @@
 /** The history of one topic in the differential test, and its generation from a seed. */
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
+import type { ClientRecord, Codec } from '../clients/client-record.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'
 
 type Configs = Readonly<Record<string, string>>
 
+export interface RecordShape {
+  readonly headers: ClientRecord['headers']
+  /** Added to the current time, down to a timestamp of 1. */
+  readonly timestampShiftMs: number
+  readonly paddingBytes: number
+  /** Has no effect on a compacted topic. */
+  readonly isKeyless: boolean
+}
+
+export interface Write {
+  readonly op: 'write'
+  /** A key with a leading `-` is a tombstone. */
+  readonly keys: readonly string[]
+  /** The records join or begin the transaction of this producer. */
+  readonly producer?: number
+  /** Modulo the current number of partitions. A transaction stays in its first partition. */
+  readonly partition?: number
+  /** A transactional producer keeps its first codec. */
+  readonly codec?: Codec
+  /** One for each key. */
+  readonly shapes?: readonly RecordShape[]
+}
+
 export type Step =
-  /** A key with a leading `-` is a tombstone. With a `producer`, the records join or begin its transaction. */
-  | { readonly op: 'write'; readonly keys: readonly string[]; readonly producer?: number }
+  | Write
   /** `fence` aborts by starting a new instance of the producer. All do nothing without an open transaction. */
   | { readonly op: 'commit' | 'abort' | 'fence'; readonly producer: number }
   /** `back` counts from the last written record. */
-  | { readonly op: 'delete-records' | 'commit-offset'; readonly back: number }
+  | { readonly op: 'delete-records'; readonly back: number; readonly partition?: number }
+  | { readonly op: 'commit-offset'; readonly back: number }
+  | { readonly op: 'add-partition' }
+  /** Makes the empty first partition start at this offset. */
+  | { readonly op: 'start-at'; readonly offset: number }
   | { readonly op: 'configure'; readonly configs: Configs }
   /** Waits until the markers of all transactions are in the log. */
   | { readonly op: 'await-markers' }
@@ -30,6 +57,8 @@ export interface History {
   readonly configs: Configs
   /** The mirror's own cleaner runs as well. */
   readonly compactsMirror: boolean
+  /** Played before the mirror is created. */
+  readonly prelude?: readonly Step[]
   readonly rounds: readonly Round[]
   /** Only `failover-behind` does not resume the mirror and wait for it. */
   readonly ending: 'promote' | 'failover' | 'failover-behind'
@@ -68,7 +97,7 @@ export function randomHistory(seed: number): History {
   }
 }
 
-function randomStep(random: Random): Step {
+export function randomStep(random: Random): Step {
   const key = () => `${random() < 0.3 ? '-' : ''}k${integerBelow(12, random)}`
   const keys = Array.from({ length: 1 + integerBelow(4, random) }, key)
   const producer = random() < 0.75 ? 0 : 1

@@ -1,29 +1,39 @@
 /** Plays the steps of one history at the source, and keeps a ledger of what the source acknowledged. */
 import { ok } from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
+import type { ClientRecord } from '../clients/client-record.ts'
 import { eventually } from '../eventually.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
-import type { History, Step } from './history.ts'
+import type { History, RecordShape, Step, Write } from './history.ts'
 
 interface Transaction {
   outcome: 'open' | 'committed' | 'aborted'
+  readonly partition: number
 }
 
-interface Written {
-  readonly key: string
-  readonly value: string | null
+interface Written extends ClientRecord {
   readonly producer: number | undefined
   readonly transaction: Transaction
 }
 
+/** The acknowledged records of a partition by offset, ascending. */
+export type Ledger = ReadonlyMap<number, Written>
+
+const plain: RecordShape = { headers: [], timestampShiftMs: 0, paddingBytes: 0, isKeyless: false }
+
+export const firstOpenOffset = (ledger: Ledger): number | undefined =>
+  ledger.entries().find(([, one]) => one.transaction.outcome === 'open')?.[0]
+
 export class TopicRun {
   readonly history: History
-  /** By offset, ascending. */
+  /** Of the first partition. */
   readonly ledger = new Map<number, Written>()
+  readonly ledgers = [this.ledger]
   policy: string
-  /** The highest offset given to DeleteRecords. A killed broker may come back with a lower log start. */
+  /** The first partition's highest DeleteRecords offset. A killed broker may come back with a lower log start. */
   deletedBelow = 0
   readonly #source: TopicSide
   readonly #open = new Map<number, Transaction>()
@@ -48,18 +58,27 @@ export class TopicRun {
 
   async #step(step: Step): Promise<unknown> {
     const { topic } = this.history
-    const offset = Math.max(0, this.lastOffset - ('back' in step ? step.back : 0))
+    const partition = ('partition' in step ? step.partition : 0) % this.ledgers.length
+    const lastOffset = Math.max(-1, ...(this.ledgers[partition]?.keys() ?? []))
+    const offset = Math.max(0, lastOffset - ('back' in step ? step.back : 0))
     switch (step.op) {
       case 'write':
-        return await this.#write(step.keys, step.producer)
+        return await this.#write(step, partition)
       case 'commit':
       case 'abort':
       case 'fence':
         return await this.#end(step.op, step.producer)
       case 'delete-records':
         if (!this.policy.includes('delete')) return
-        this.deletedBelow = Math.max(this.deletedBelow, offset)
-        return await this.#source.deleteRecords(topic, { 0: offset })
+        if (partition === 0) this.deletedBelow = Math.max(this.deletedBelow, offset)
+        return await this.#source.deleteRecords(topic, { [partition]: offset })
+      case 'add-partition':
+        return await this.#source.createPartitions(topic, this.ledgers.push(new Map()))
+      case 'start-at': {
+        const generate = { count: step.offset, valueBytes: 0 }
+        await this.#source.produce(topic, { partition, codec: 'lz4', idempotent: false, generate })
+        return await this.#source.deleteRecords(topic, { [partition]: step.offset })
+      }
       case 'commit-offset':
         return await this.#call({ op: step.op, offset, metadata: `after ${this.ledger.size} records` })
       case 'configure':
@@ -75,16 +94,30 @@ export class TopicRun {
     }
   }
 
-  async #write(keys: readonly string[], producer?: number): Promise<void> {
-    const records = keys.map((key, index): [string, string | null] =>
-      key.startsWith('-') ? [key.slice(1), null] : [key, `v${this.ledger.size + index}`],
-    )
+  async #write({ keys, producer, codec, shapes }: Write, wanted: number): Promise<void> {
+    // The driver can repeat only the first write of a transaction, and any first write to a partition can be rejected.
+    const partition = this.#open.get(producer ?? -1)?.partition ?? wanted
+    const ledger = this.ledgers[partition]
+    ok(ledger)
+    const records = keys.map((key, index) => this.#record(key, `v${ledger.size + index}`, shapes?.[index] ?? plain))
     const begins = producer !== undefined && !this.#open.has(producer)
-    if (begins) this.#open.set(producer, { outcome: 'open' })
-    const transaction = this.#open.get(producer ?? -1) ?? { outcome: 'committed' }
-    const offsets = await this.#call<number[]>({ op: 'write', records, begins }, producer)
-    for (const [index, [key, value]] of records.entries())
-      this.ledger.set(offsets[index] ?? -1, { key, value, producer, transaction })
+    if (begins) this.#open.set(producer, { outcome: 'open', partition })
+    const transaction = this.#open.get(producer ?? -1) ?? { outcome: 'committed', partition }
+    const places = await this.#call<[number, number][]>({ op: 'write', partition, codec, records, begins }, producer)
+    for (const [index, record] of records.entries()) {
+      const [offset = -1, timestamp = -1] = places[index] ?? []
+      ledger.set(offset, { ...record, timestamp, producer, transaction })
+    }
+  }
+
+  #record(key: string, value: string, shape: RecordShape): ClientRecord {
+    const padding = createHash('shake256', { outputLength: shape.paddingBytes }).update(value).digest('base64')
+    return {
+      key: shape.isKeyless && this.policy === 'delete' ? null : key.replace(/^-/, ''),
+      value: key.startsWith('-') ? null : value + padding,
+      headers: shape.headers,
+      timestamp: Math.max(1, Date.now() + shape.timestampShiftMs),
+    }
   }
 
   async #end(op: 'commit' | 'abort' | 'fence', producer: number): Promise<void> {
@@ -97,7 +130,7 @@ export class TopicRun {
 
   /** Clients never see markers, so this reads the broker's segments. */
   async #expire(offset: number): Promise<void> {
-    await this.#write(['filler'])
+    await this.#write({ op: 'write', keys: ['filler'] }, 0)
     const files = await this.#source.files(this.history.topic, 0, ['.log'])
     ok(/\/0+\.log$/.test(files[0] ?? ''), 'the cleaner is replacing the first segment')
     for (const file of files) {

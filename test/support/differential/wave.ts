@@ -6,14 +6,14 @@ import type { MirrorFixture } from '../scenarios/mirror-fixture.ts'
 import { type MirrorData, MirrorLink } from '../scenarios/mirror-link.ts'
 import { verifyMirrors } from '../scenarios/verification.ts'
 import {
+  batchRules,
   describeObservation,
-  differences,
   hasFailed,
   isBehind,
   keepsDeletedKeys,
   type Observation,
-  type TopicView,
-  violations,
+  type PartitionView,
+  type Rules,
 } from './compare.ts'
 import type { History } from './history.ts'
 import { TopicRun } from './topic-run.ts'
@@ -21,17 +21,26 @@ import { TopicRun } from './topic-run.ts'
 const parallel = 48
 const eagerCleaning = { 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' }
 
+export interface WaveOptions extends Pick<MirrorFixture, 'node' | 'sides'> {
+  readonly rules?: Rules
+  readonly parallelCreations?: number
+  /** Of the mirrors whose history does not ask for compaction. */
+  readonly mirrorConfigs?: Readonly<Record<string, string>>
+  /** Reads the mirrors with further consumers. */
+  readonly readOthers?: (topics: string[]) => Promise<(topic: string, partition: number) => Observation['otherReads']>
+}
+
 export class Wave {
-  /** The latest observation of each topic. */
+  /** The latest observation of each partition, by TOPIC-PARTITION. */
   readonly observations = new Map<string, Observation>()
   /** The first report of each topic that broke a rule. */
   readonly failures = new Map<string, string>()
-  readonly #fixture: MirrorFixture
+  readonly #options: WaveOptions
   readonly #runs: readonly TopicRun[]
 
-  constructor(fixture: MirrorFixture, histories: readonly History[]) {
-    this.#fixture = fixture
-    this.#runs = histories.map(history => new TopicRun(history, fixture.sides.source))
+  constructor(options: WaveOptions, histories: readonly History[]) {
+    this.#options = options
+    this.#runs = histories.map(history => new TopicRun(history, options.sides.source))
   }
 
   async create(): Promise<void> {
@@ -39,9 +48,11 @@ export class Wave {
       name: history.topic,
       configs: { ...eagerCleaning, ...history.configs },
     }))
-    await this.#fixture.sides.source.call('create-topics', { topics })
-    await mapBounded(this.#runs, 8, ({ history }) =>
-      this.#link(history.retention).mirror(history.topic, history.compactsMirror ? eagerCleaning : {}),
+    await this.#options.sides.source.call('create-topics', { topics })
+    await this.#each(run => run.play(run.history.prelude ?? []))
+    const { mirrorConfigs, parallelCreations = 8 } = this.#options
+    await mapBounded(this.#runs, parallelCreations, ({ history }) =>
+      this.#link(history.retention).mirror(history.topic, history.compactsMirror ? eagerCleaning : mirrorConfigs),
     )
   }
 
@@ -53,62 +64,76 @@ export class Wave {
     await Promise.all([meanwhile?.(), this.#each(run => run.play(run.history.rounds[index]?.steps ?? []))])
   }
 
-  /** Waits until every ACTIVE mirror has the last record that was written. */
-  async caughtUp(): Promise<void> {
+  /** Waits until every ACTIVE mirror has reached `endOf` its first partition, by default the last written record. */
+  async caughtUp(endOf = (run: TopicRun): number => run.lastOffset + 1): Promise<void> {
     await this.#everyMirror(
       ({ mirror_status: status, mirror_lags: [lag] }, run) =>
-        status === 'PAUSED' || status === 'FAILED' || (lag?.log_end_offset ?? -1) > run.lastOffset,
+        status === 'PAUSED' || status === 'FAILED' || (lag?.log_end_offset ?? -1) >= endOf(run),
     )
   }
 
-  /** Compares the running mirrors, stops them as their histories say, and compares again. */
+  /** Stops the mirrors, aborts the source's open transactions, and compares again. */
   async finish(): Promise<void> {
+    await this.stop()
+    await this.#each(run => run.endTransactions('abort'))
+    await this.compare({ isStopped: true })
+  }
+
+  /** Compares the running mirrors, and stops them as their histories say. */
+  async stop(): Promise<void> {
     await this.#each(async run => run.history.ending === 'promote' && (await run.endTransactions('commit')))
     await this.#alter(
       'resume',
       ({ history }) => history.ending !== 'failover-behind' && history.rounds.at(-1)?.isPaused === true,
     )
-    await this.#compare(false)
+    await this.compare({ isStopped: false })
     await this.#verify()
     const isPromoted = ({ history: { topic, ending } }: TopicRun) =>
       ending === 'promote' && !this.failures.has(topic) && !hasFailed(this.#observation(topic))
     await this.#alter('promote', isPromoted)
     await this.#alter('failover', run => !isPromoted(run))
     await this.#everyMirror(mirror => mirror.mirror_status === 'STOPPED')
-    await this.#each(run => run.endTransactions('abort'))
-    await this.#compare(true)
   }
 
-  async #compare(isStopped: boolean): Promise<void> {
+  async compare({ isStopped }: { isStopped: boolean }): Promise<void> {
+    const { violations, differences } = this.#options.rules ?? batchRules
     let unsettled = this.#runs.filter(({ history }) => !this.failures.has(history.topic))
     const differing = new Error('some mirrors differ from their sources')
     const settle = async () => {
       const observations = await this.#observe(unsettled, isStopped)
-      for (const seen of observations) this.#fail(seen, [...violations(seen)])
-      unsettled = observations.filter(seen => !differences(seen).next().done).map(({ run }) => run)
+      for (const seen of observations) this.fail(seen, [...violations(seen)])
+      unsettled = [...new Set(observations.filter(seen => !differences(seen).next().done).map(({ run }) => run))]
       if (unsettled.length > 0) throw differing
     }
     if (unsettled.length === 0) return
-    await eventually(settle, { timeoutMs: 60_000, intervalMs: 1000 }).catch(error => {
-      if (error !== differing) throw error
-    })
-    for (const seen of unsettled.map(({ history }) => this.#observation(history.topic)))
-      this.#fail(seen, [...differences(seen)])
+    await eventually(settle, { timeoutMs: Math.max(60_000, 1000 * this.#runs.length), intervalMs: 1000 }).catch(
+      error => {
+        if (error !== differing) throw error
+      },
+    )
+    for (const seen of this.observations.values())
+      if (unsettled.includes(seen.run)) this.fail(seen, [...differences(seen)])
   }
 
   async #observe(runs: readonly TopicRun[], isStopped: boolean): Promise<Observation[]> {
-    const topics = runs.map(({ history }) => history.topic)
+    const topics = Object.fromEntries(runs.map(({ history, ledgers }) => [history.topic, ledgers.length]))
     const view = (side: 'source' | 'mirror') =>
-      this.#fixture.sides[side].call<Record<string, TopicView>>('history-view', { topics })
-    const [sources, mirrors] = await Promise.all([view('source'), view('mirror')])
-    return await mapBounded(runs, 8, async run => {
+      this.#options.sides[side].call<Record<string, PartitionView>>('history-view', { topics })
+    const others = this.#options.readOthers?.(Object.keys(topics))
+    const [sources, mirrors, readsOf] = await Promise.all([view('source'), view('mirror'), others])
+    const byTopic = await mapBounded(runs, 8, async run => {
       const { topic, retention } = run.history
-      const [source, mirror] = [sources[topic], mirrors[topic]]
-      ok(source && mirror)
-      const seen = { run, source, mirror, isStopped, events: await this.#link(retention).history(topic) }
-      this.observations.set(topic, seen)
-      return seen
+      const events = await this.#link(retention).history(topic)
+      return run.ledgers.map((ledger, partition) => {
+        const name = `${topic}-${partition}`
+        const [source, mirror, otherReads = {}] = [sources[name], mirrors[name], readsOf?.(topic, partition)]
+        ok(source && mirror)
+        const seen = { run, partition, ledger, source, mirror, otherReads, isStopped, events }
+        this.observations.set(name, seen)
+        return seen
+      })
     })
+    return byTopic.flat()
   }
 
   /** Lockstep's own comparison must not find a difference where the clients found none. */
@@ -116,18 +141,18 @@ export class Wave {
     const isEqual = (seen: Observation) => !isBehind(seen) && !keepsDeletedKeys(seen)
     for (const [link, topics] of this.#byLink(({ history }) => isEqual(this.#observation(history.topic))))
       for (const { mirror_topic_name: topic, partitions } of (
-        await verifyMirrors(this.#fixture.node, link.name, topics)
+        await verifyMirrors(this.#options.node, link.name, topics)
       ).topics)
-        this.#fail(
+        this.fail(
           this.#observation(topic),
           partitions.flatMap(({ difference }) => (difference ? `verify: ${JSON.stringify(difference)}` : [])),
         )
   }
 
-  #fail(seen: Observation, problems: readonly string[]): void {
+  fail(seen: Observation, problems: readonly string[]): void {
     const { topic } = seen.run.history
     if (problems.length > 0 && !this.failures.has(topic))
-      this.failures.set(topic, `${topic}: ${problems.join('; ')}\n    ${describeObservation(seen)}`)
+      this.failures.set(topic, `${topic}-${seen.partition}: ${problems.join('; ')}\n    ${describeObservation(seen)}`)
   }
 
   /** Retries while a restarted node takes over. A FAILED mirror refuses a pause, and the comparison judges it. */
@@ -154,7 +179,7 @@ export class Wave {
     const runs = new Map(this.#runs.map(run => [run.history.topic, run]))
     await eventually(
       async () => {
-        const { data } = (await this.#fixture.node.rest.call('GET', '/links/-/mirrors')) as { data: MirrorData[] }
+        const { data } = (await this.#options.node.rest.call('GET', '/links/-/mirrors')) as { data: MirrorData[] }
         const waiting = data.filter(mirror => {
           const run = runs.get(mirror.mirror_topic_name)
           return run && !holds(mirror, run)
@@ -164,8 +189,12 @@ export class Wave {
           [],
         )
       },
-      { intervalMs: 300 },
+      { timeoutMs: Math.max(90_000, 1500 * this.#runs.length), intervalMs: 300 + 5 * this.#runs.length },
     )
+  }
+
+  assertNoFailures(): void {
+    ok(this.failures.size === 0, `${this.failures.size} histories failed:\n${[...this.failures.values()].join('\n')}`)
   }
 
   #byLink(isChosen: (run: TopicRun) => boolean): [MirrorLink, string[]][] {
@@ -174,13 +203,13 @@ export class Wave {
   }
 
   #observation(topic: string): Observation {
-    const seen = this.observations.get(topic)
+    const seen = this.observations.get(`${topic}-0`)
     ok(seen)
     return seen
   }
 
   #link(name: string): MirrorLink {
-    return MirrorLink.of(this.#fixture.node, name)
+    return MirrorLink.of(this.#options.node, name)
   }
 
   #each(action: (run: TopicRun) => Promise<unknown>): Promise<unknown> {

@@ -109,7 +109,7 @@ public final class ConsumeCommand implements Command {
         return HexFormat.of().formatHex(digest, 0, 8);
     }
 
-    private static String text(byte[] bytes) {
+    static String text(byte[] bytes) {
         return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
     }
 }

@@ -2,7 +2,6 @@
 package lockstep;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +19,7 @@ import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.quota.ClientQuotaAlteration;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 
-/** args: {bootstrap, op, ...}. Producers stay open between calls. Without a transactionalId, topics share one. */
+/** args: {bootstrap, op, ...}. Producers stay open between calls. Without a transactionalId, topics share one per codec. */
 public final class HistoryStepCommand implements Command {
     private final Map<String, KafkaProducer<byte[], byte[]>> producers = new ConcurrentHashMap<>();
 
@@ -33,6 +32,10 @@ public final class HistoryStepCommand implements Command {
             case "commit" -> producer(args).commitTransaction();
             case "abort" -> producer(args).abortTransaction();
             case "fence" -> fence(args);
+            case "close-producers" -> {
+                producers.values().forEach(producer -> producer.close(Duration.ZERO));
+                producers.clear();
+            }
             case "commit-offset" -> {
                 String topic = args.get("topic").asText();
                 var offset = new OffsetAndMetadata(args.get("offset").asLong(), args.get("metadata").asText());
@@ -55,7 +58,7 @@ public final class HistoryStepCommand implements Command {
     }
 
     /** A broker rejects the first batch of a transaction if verifying it takes longer than producer.id.expiration.ms. */
-    private List<Long> writeWithRetries(JsonNode args) throws Exception {
+    private List<long[]> writeWithRetries(JsonNode args) throws Exception {
         for (int attempt = 1; ; attempt++) {
             try {
                 return write(args);
@@ -67,29 +70,29 @@ public final class HistoryStepCommand implements Command {
         }
     }
 
-    /** Returns the offsets of args.records, which are [key, value] pairs. */
-    private List<Long> write(JsonNode args) throws Exception {
+    /** Returns [offset, timestamp] for each of args.records, which are as in RecordSource. */
+    private List<long[]> write(JsonNode args) throws Exception {
         var producer = producer(args);
         if (args.path("begins").asBoolean()) producer.beginTransaction();
         List<Future<RecordMetadata>> sent = new ArrayList<>();
-        for (JsonNode record : args.get("records")) {
-            sent.add(producer.send(new ProducerRecord<>(args.get("topic").asText(), 0, bytes(record.get(0)), bytes(record.get(1)))));
+        for (var record : RecordSource.of(args)) {
+            sent.add(producer.send(new ProducerRecord<>(
+                args.get("topic").asText(), args.get("partition").asInt(), record.timestamp(), record.key(), record.value(), record.headers())));
         }
-        List<Long> offsets = new ArrayList<>();
-        for (var result : sent) offsets.add(result.get().offset());
-        return offsets;
-    }
-
-    private static byte[] bytes(JsonNode text) {
-        return text.isNull() ? null : text.asText().getBytes(StandardCharsets.UTF_8);
+        List<long[]> places = new ArrayList<>();
+        for (var result : sent) places.add(new long[] {result.get().offset(), result.get().timestamp()});
+        return places;
     }
 
     private KafkaProducer<byte[], byte[]> producer(JsonNode args) {
         String id = args.path("transactionalId").asText("");
-        boolean isNew = !producers.containsKey(id);
-        var producer = producers.computeIfAbsent(id, key -> {
+        String codec = args.path("codec").asText("none");
+        String name = id.isEmpty() ? args.get("bootstrap").asText() + codec : id;
+        boolean isNew = !producers.containsKey(name);
+        var producer = producers.computeIfAbsent(name, key -> {
             Properties properties = Clients.properties(args, Map.of(
                 "linger.ms", "5",
+                "compression.type", codec,
                 "max.block.ms", "120000",
                 "request.timeout.ms", "100000",
                 "reconnect.backoff.ms", "1000",

@@ -1,4 +1,4 @@
-// history-view: what Kafka's own clients see of many single-partition topics, for the differential test.
+// history-view: what Kafka's own clients see of many topics, for the differential test.
 package lockstep;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -14,27 +14,31 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** args: {bootstrap, topics}. Returns a TopicView (test/support/differential/compare.ts) by topic. A topic's group has its name. */
+/**
+ * args: {bootstrap, topics: {name: number of partitions}}. Returns a PartitionView (test/support/differential/compare.ts)
+ * by TOPIC-PARTITION. A topic's group has its name.
+ */
 public final class HistoryViewCommand implements Command {
     @Override
     public Object run(JsonNode args) throws Exception {
         ObjectNode views = Driver.JSON.createObjectNode();
         List<TopicPartition> partitions = new ArrayList<>();
         Map<String, ListConsumerGroupOffsetsSpec> groups = new HashMap<>();
-        for (JsonNode topic : args.get("topics")) {
-            partitions.add(new TopicPartition(topic.asText(), 0));
-            groups.put(topic.asText(), new ListConsumerGroupOffsetsSpec());
-        }
-        var resources = partitions.stream().map(one -> new ConfigResource(ConfigResource.Type.TOPIC, one.topic())).toList();
-        Clients.admin(args).describeConfigs(resources).all().get().forEach((resource, config) -> {
-            ObjectNode configs = views.putObject(resource.name()).putObject("configs");
+        args.get("topics").fields().forEachRemaining(topic -> {
+            for (int index = 0; index < topic.getValue().asInt(); index++) partitions.add(new TopicPartition(topic.getKey(), index));
+            groups.put(topic.getKey(), new ListConsumerGroupOffsetsSpec());
+        });
+        var resources = groups.keySet().stream().map(topic -> new ConfigResource(ConfigResource.Type.TOPIC, topic)).toList();
+        var configsOf = Clients.admin(args).describeConfigs(resources).all().get();
+        var offsetsOf = Clients.admin(args).listConsumerGroupOffsets(groups).all().get();
+        for (TopicPartition partition : partitions) {
+            ObjectNode view = views.putObject(partition.toString());
+            ObjectNode configs = view.putObject("configs");
+            var config = configsOf.get(new ConfigResource(ConfigResource.Type.TOPIC, partition.topic()));
             config.entries().forEach(entry -> configs.put(entry.name(), entry.value()));
-        });
-        Clients.admin(args).listConsumerGroupOffsets(groups).all().get().forEach((group, offsets) -> {
-            var found = offsets.get(new TopicPartition(group, 0));
-            if (found == null) return;
-            ((ObjectNode) views.get(group)).putObject("group").put("offset", found.offset()).put("metadata", found.metadata());
-        });
+            var found = offsetsOf.get(partition.topic()).get(partition);
+            if (found != null) view.putObject("group").put("offset", found.offset()).put("metadata", found.metadata());
+        }
         for (String level : List.of("committed", "uncommitted")) read(args, partitions, level, views);
         return views;
     }
@@ -45,11 +49,11 @@ public final class HistoryViewCommand implements Command {
         try (var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
             consumer.assign(partitions);
             var ends = consumer.endOffsets(partitions);
-            Map<String, ObjectNode> reads = new HashMap<>();
+            Map<TopicPartition, ObjectNode> reads = new HashMap<>();
             consumer.beginningOffsets(partitions).forEach((partition, start) -> {
-                ObjectNode read = ((ObjectNode) views.get(partition.topic())).putObject(level);
+                ObjectNode read = ((ObjectNode) views.get(partition.toString())).putObject(level);
                 read.put("start", start).put("end", ends.get(partition)).putArray("records");
-                reads.put(partition.topic(), read);
+                reads.put(partition, read);
                 consumer.seek(partition, start);
             });
             // A log that ends in an offset gap never moves the position to its end. The comparison finds a short read.
@@ -57,9 +61,10 @@ public final class HistoryViewCommand implements Command {
             while (System.nanoTime() - lastProgress < 5e9 && partitions.stream().anyMatch(one -> consumer.position(one) < ends.get(one))) {
                 for (var record : consumer.poll(Duration.ofMillis(100))) {
                     lastProgress = System.nanoTime();
-                    reads.get(record.topic()).withArray("records").addObject()
+                    var headers = reads.get(new TopicPartition(record.topic(), record.partition())).withArray("records").addObject()
                         .put("offset", record.offset()).put("key", record.key()).put("value", record.value())
-                        .put("timestamp", record.timestamp()).put("isRepair", record.headers().lastHeader("lockstep.repair") != null);
+                        .put("timestamp", record.timestamp()).putArray("headers");
+                    for (var header : record.headers()) headers.addArray().add(header.key()).add(ConsumeCommand.text(header.value()));
                 }
             }
         }
