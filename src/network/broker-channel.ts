@@ -4,6 +4,7 @@
  */
 
 import type { Duplex } from 'node:stream'
+import type { Deadline } from '../core/deadline.ts'
 import { messageOf } from '../core/errors.ts'
 import { apiOf } from '../protocol/api-registry.ts'
 import { RequestHeader } from '../protocol/messages/header.ts'
@@ -13,6 +14,7 @@ import { type Dial, type DialOptions, dial, peerText } from './dial.ts'
 import { FrameAssembler } from './frame-assembler.ts'
 import type { FrameBuffers } from './frame-buffers.ts'
 import { PendingRequests } from './pending-requests.ts'
+import { resetConnection } from './reset-connection.ts'
 import { writeChunks } from './socket-writer.ts'
 import { describeTlsError, isTlsError } from './tls/client-tls.ts'
 
@@ -35,6 +37,8 @@ export interface EncodedRequest {
   readonly timeoutMs: number
   /** Gives up waiting; the connection stays usable. */
   readonly signal?: AbortSignal | undefined
+  /** For a request that does harm if it arrives late. It is never completed after the deadline or a close. */
+  readonly sendBy?: Deadline | undefined
 }
 
 /** Below what the first bytes of TLS and HTTP look like as a size. */
@@ -52,6 +56,8 @@ export class BrokerChannel {
   readonly #frames: FrameBuffers | undefined
   #socket: Duplex | undefined
   #open = true
+  /** Defined from the first request with a deadline on. Later requests are written behind it. */
+  #writing: Promise<void> | undefined
   /** The next bytes are read to where they belong in their frame. */
   #readingInPlace = false
 
@@ -133,7 +139,7 @@ export class BrokerChannel {
       )
       if (signal) this.#abandonOnAbort(promise, { id, signal, reject })
       const header = { requestApiKey: apiKey, requestApiVersion: version, correlationId: id, clientId: this.#clientId }
-      this.#write([RequestHeader.encode(header, api.requestHeaderVersion(version)), ...request.body])
+      this.#write([RequestHeader.encode(header, api.requestHeaderVersion(version)), ...request.body], request.sendBy)
     }
     return promise
   }
@@ -162,13 +168,30 @@ export class BrokerChannel {
     promise.then(forget, forget)
   }
 
-  #write(chunks: readonly Buffer[]): void {
-    if (!this.#socket) return
+  #write(chunks: readonly Buffer[], sendBy: Deadline | undefined): void {
+    const socket = this.#socket
+    if (!socket) return
     const prefix = Buffer.allocUnsafe(4)
     let size = 0
     for (const chunk of chunks) size += chunk.length
     prefix.writeInt32BE(size, 0)
-    void writeChunks(this.#socket, [prefix, ...chunks])
+    const frame = [prefix, ...chunks]
+    const write = () => (sendBy ? this.#writeBy(sendBy, socket, frame) : void writeChunks(socket, frame))
+    this.#writing = this.#writing ? this.#writing.then(write) : write()
+  }
+
+  /**
+   * A process that resumes after a freeze flushes its sockets before any timer runs. A broker ignores an incomplete
+   * frame, so the last byte is withheld until the kernel has all others and the deadline has been checked.
+   */
+  async #writeBy(deadline: Deadline, socket: Duplex, frame: readonly Buffer[]): Promise<void> {
+    const index = frame.findLastIndex(chunk => chunk.length > 0)
+    const last = frame[index] as Buffer
+    const lastByte = last.subarray(-1)
+    await writeChunks(socket, [...frame.slice(0, index), last.subarray(0, -1)])
+    if (!this.#open) return
+    if (deadline.hasPassed) this.#fail('timeout', 'a request could not be sent before its timeout')
+    else socket.write(lastByte)
   }
 
   #readInto(): Buffer | undefined {
@@ -220,7 +243,8 @@ export class BrokerChannel {
   #finish(error: ConnectionError, reason: Error | undefined): void {
     if (!this.#open) return
     this.#open = false
-    this.#socket?.destroy()
+    if (this.#socket && this.#writing && this.#pending.count > 0) resetConnection(this.#socket)
+    else this.#socket?.destroy()
     this.#pending.failAll(label => new ConnectionError(error.kind, `${label}: ${error.message}`, { cause: error }))
     this.#resolveClosed(reason)
   }

@@ -3,6 +3,7 @@
  * replica/ use it.
  */
 import type { Clock } from '../core/clock.ts'
+import type { Deadline } from '../core/deadline.ts'
 import { messageOf } from '../core/errors.ts'
 import { version } from '../core/version.ts'
 import { apiOf } from '../protocol/api-registry.ts'
@@ -48,6 +49,8 @@ export interface SendOptions {
   readonly timeoutMs?: number | undefined
   /** Gives up waiting; the connection stays usable. */
   readonly signal?: AbortSignal | undefined
+  /** For a request that does harm if it arrives late. It is never completed after the deadline or a close. */
+  readonly sendBy?: Deadline | undefined
 }
 
 const SOFTWARE_DEFAULT: ClientSoftware = { name: 'lockstep', version }
@@ -168,6 +171,7 @@ export class BrokerConnection {
       body: api.request.encodeChunks(request, version),
       timeoutMs: options.timeoutMs ?? this.#requestTimeoutMs,
       signal: options.signal,
+      sendBy: options.sendBy,
     })
     this.#usedMs = this.#clock.monotonicMs()
     this.#fastestMs = Math.min(this.#fastestMs ?? Number.POSITIVE_INFINITY, this.#usedMs - sentMs)

@@ -45,7 +45,7 @@ const POLL_MS = 2000
 
 export function openAppender(options: AppenderOptions): ClientAppender {
   const { client, membership, store, clock } = options
-  const requests = new WriteRequests(client)
+  const requests = new WriteRequests(client, clock)
   const parts = {
     ...options,
     requests,

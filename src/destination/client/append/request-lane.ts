@@ -3,6 +3,7 @@
  * writes of a partition are appended in the order of the calls. Nothing is ever sent twice.
  */
 import type { Connection } from '../../../client/shared-requests.ts'
+import type { Deadline } from '../../../core/deadline.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { WriteConnection } from './writer-ports.ts'
 
@@ -17,7 +18,7 @@ export interface LaneApi<Item, Result> {
   readonly sizeMax: number
   readonly inFlightMax: number
   /** Sends the request before it first yields. The returned function finds an item's result, or throws its error. */
-  send(connection: Connection, items: readonly Item[]): Promise<(item: Item) => Result>
+  send(connection: Connection, items: readonly Item[], sendBy: Deadline): Promise<(item: Item) => Result>
 }
 
 interface Call<Item, Result> {
@@ -30,15 +31,17 @@ interface Call<Item, Result> {
 export class RequestLane<Item, Result> {
   readonly #api: LaneApi<Item, Result>
   readonly #connect: () => Promise<WriteConnection>
+  readonly #newDeadline: () => Deadline
   #connection: WriteConnection | undefined
   #queued: Call<Item, Result>[] = []
   #inFlight = 0
   #isSending = false
   #isClosed = false
 
-  constructor(api: LaneApi<Item, Result>, connect: () => Promise<WriteConnection>) {
+  constructor(api: LaneApi<Item, Result>, connect: () => Promise<WriteConnection>, newDeadline: () => Deadline) {
     this.#api = api
     this.#connect = connect
+    this.#newDeadline = newDeadline
   }
 
   /**
@@ -68,7 +71,7 @@ export class RequestLane<Item, Result> {
         if (!connection?.isOpen) await this.#reconnect()
         // A request that waited for a re-authentication inside `send` could outlive its permit.
         else if (connection.renewal) await connection.renewal
-        else void this.#send(connection, this.#takeRequest())
+        else void this.#send(connection)
       }
     } catch (error) {
       this.#connection?.close()
@@ -104,11 +107,14 @@ export class RequestLane<Item, Result> {
     return taken
   }
 
-  async #send(connection: Connection, calls: readonly Call<Item, Result>[]): Promise<void> {
+  async #send(connection: Connection): Promise<void> {
+    // The deadline begins before the permits, so that it also covers a freeze between a permit and the socket.
+    const sendBy = this.#newDeadline()
+    const calls = this.#takeRequest()
     if (calls.length === 0) return
     this.#inFlight++
     const items = calls.map(({ item }) => item)
-    const resultOf = await this.#api.send(connection, items).catch(error => () => {
+    const resultOf = await this.#api.send(connection, items, sendBy).catch(error => () => {
       throw error
     })
     for (const { item, resolve, reject } of calls) {

@@ -1,5 +1,7 @@
 /** The requests that change a partition's log, each on connections of its own to the leader. */
 import { BrokerError, checked } from '../../../client/broker-error.ts'
+import type { Clock } from '../../../core/clock.ts'
+import { Deadline } from '../../../core/deadline.ts'
 import { offsetFromWire, offsetToWire } from '../../../core/offset.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
@@ -57,13 +59,13 @@ const produce = (timeoutMs: number): LaneApi<Write<{ bytes: Buffer }>, Produced>
   sizeOf: ({ bytes }) => bytes.length,
   sizeMax: 4 * 1024 * 1024,
   inFlightMax: BATCHES_IN_FLIGHT_MAX,
-  async send(connection, items) {
+  async send(connection, items, sendBy) {
     const topicData = byTopic(items).map(([name, writes]) => ({
       name,
       topicId: (writes[0] as Write<unknown>).target.topicId,
       partitionData: writes.map(({ target, bytes }) => ({ index: target.partition, records: bytes })),
     }))
-    const { response } = await connection.send(ProduceApi, { acks: -1, timeoutMs, topicData })
+    const { response } = await connection.send(ProduceApi, { acks: -1, timeoutMs, topicData }, { sendBy })
     const names = new Map(topicData.map(({ topicId, name }) => [topicId, name]))
     const entries = entriesOf(
       response.responses.map(({ name, topicId, partitionResponses }) => ({
@@ -84,7 +86,7 @@ const writeMarkers: LaneApi<Write<Markers & { offset: number }>, MarkedLog> = {
   sizeOf: ({ count }) => count,
   sizeMax: 5 * MARKERS_MAX,
   inFlightMax: 2,
-  async send(connection, items) {
+  async send(connection, items, sendBy) {
     if (connection.versionFor(WriteTxnMarkersApi.key, { min: MARKERS_VERSION, max: MARKERS_VERSION }) === undefined)
       throw new BrokerError('WriteTxnMarkers', ErrorCode.UNSUPPORTED_VERSION)
     const markers = items.flatMap(({ target, producerId, producerEpoch, count }) => {
@@ -93,7 +95,7 @@ const writeMarkers: LaneApi<Write<Markers & { offset: number }>, MarkedLog> = {
       return new Array<typeof marker>(count).fill(marker)
     })
     const [{ response }, logOf] = await Promise.all([
-      connection.send(WriteTxnMarkersApi, { markers }, { version: MARKERS_VERSION }),
+      connection.send(WriteTxnMarkersApi, { markers }, { version: MARKERS_VERSION, sendBy }),
       readMarked(connection, items),
     ])
     const entries = entriesOf(response.markers.flatMap(({ topics }) => topics))
@@ -125,16 +127,19 @@ const deleteRecords = (timeoutMs: number): LaneApi<Write<{ offset: number }>, nu
 /** The methods take the `permit` of `RequestLane.call`, and reject as it does. */
 export class WriteRequests {
   readonly #client: WriterClient
+  readonly #newDeadline: () => Deadline
   readonly #opened: { close(): void }[] = []
   readonly #produce
   readonly #markers
   readonly #deletes
   #isClosed = false
 
-  constructor(client: WriterClient) {
+  constructor(client: WriterClient, clock: Clock) {
+    const { requestTimeoutMs } = client.options.settings
     // The broker should respond before the connection gives up, because a lost response costs a long wait.
-    const timeoutMs = Math.ceil(client.options.settings.requestTimeoutMs / 2)
+    const timeoutMs = Math.ceil(requestTimeoutMs / 2)
     this.#client = client
+    this.#newDeadline = () => new Deadline(clock, requestTimeoutMs)
     this.#produce = this.#lanes(produce(timeoutMs))
     this.#markers = this.#lanes(writeMarkers)
     this.#deletes = this.#lanes(deleteRecords(timeoutMs))
@@ -167,7 +172,7 @@ export class WriteRequests {
       const key = `${brokerId} ${index}`
       let lane = lanes.get(key)
       if (!lane) {
-        lane = new RequestLane(api, () => this.#client.pool.connectTo(brokerId))
+        lane = new RequestLane(api, () => this.#client.pool.connectTo(brokerId), this.#newDeadline)
         lanes.set(key, lane)
         this.#opened.push(lane)
         if (this.#isClosed) lane.close()

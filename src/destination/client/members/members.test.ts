@@ -167,6 +167,14 @@ test('a node whose clock has stood still loses its lease when it reads a newer r
   equal(second.membership.hasLease(), false)
 })
 
+test('a node whose machine was suspended has no lease when it resumes, because the wall clock has moved on', async t => {
+  const { bench, first, second } = await twoNodes(t)
+  second.process.freeze({ stopsClock: true })
+  await bench.until(() => writableBy(first).length === partitions.length)
+  second.process.thaw()
+  equal(second.membership.hasLease(), false)
+})
+
 test('a node that returns has no lease until it has replayed what was decided without it', async t => {
   const { bench, first, second } = await twoNodes(t)
   const replayed = await replayedBy(bench, second)

@@ -6,6 +6,7 @@
 import { BrokerError, hasErrorCode } from '../../../client/broker-error.ts'
 import { Backoff } from '../../../core/backoff.ts'
 import { sleep, type Timer } from '../../../core/clock.ts'
+import { Deadline } from '../../../core/deadline.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { randomUuid } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
@@ -64,7 +65,7 @@ export class NodeGroup {
   /** The member id that `#assignment` was given to. */
   #assignedMemberId = ''
   #isStable = false
-  #leaseEndMs = Number.NEGATIVE_INFINITY
+  #lease: Deadline | undefined
   #leaseTimer: Timer | undefined
   #error: Error | undefined
   #running: Promise<void> | undefined
@@ -83,7 +84,7 @@ export class NodeGroup {
 
   /** True while no generation can have formed without this node. */
   get isMember(): boolean {
-    return this.#options.clock.monotonicMs() < this.#leaseEndMs
+    return this.#lease?.hasPassed === false
   }
 
   /** True while `assignment` is the newest that any node has. */
@@ -154,7 +155,7 @@ export class NodeGroup {
     const isOutdated = isUnknown || hasErrorCode(error, ErrorCode.ILLEGAL_GENERATION)
     if (!isOutdated && !hasErrorCode(error, ErrorCode.REBALANCE_IN_PROGRESS)) return false
     if (isUnknown) this.#memberId = ''
-    if (isOutdated) this.#leaseEndMs = Number.NEGATIVE_INFINITY
+    if (isOutdated) this.#lease = undefined
     this.#isStable = false
     this.#error = undefined
     this.changes.notify()
@@ -163,7 +164,7 @@ export class NodeGroup {
 
   async #heartbeat(): Promise<void> {
     const { clock, sessionTimeoutMs } = this.#options
-    const sentMs = clock.monotonicMs()
+    const lease = new Deadline(clock, this.leaseMs)
     const { errorCode } = await this.#connection.send(
       HeartbeatApi,
       { groupId, generationId: this.#assignment?.generation ?? -1, memberId: this.#memberId },
@@ -173,14 +174,14 @@ export class NodeGroup {
     // A group coordinator that is still loading accepts every heartbeat, also that of a member that was removed. Only
     // JoinGroup can therefore restore a lease that has ended.
     if (!this.isMember) throw new BrokerError('Heartbeat', ErrorCode.REBALANCE_IN_PROGRESS)
-    this.#renewLease(sentMs)
+    this.#renewLease(lease)
   }
 
   async #join(node: GroupNode): Promise<void> {
     const { clock, logger, signatures, sessionTimeoutMs } = this.#options
     const joined = await this.#sendJoin(node)
     const { generationId, memberId } = joined
-    const sentMs = clock.monotonicMs()
+    const lease = new Deadline(clock, this.leaseMs)
     const synced = await this.#connection.send(
       SyncGroupApi,
       { groupId, generationId, memberId, assignments: joined.leader === memberId ? this.#assignments(joined) : [] },
@@ -198,7 +199,7 @@ export class NodeGroup {
     this.#isStable = true
     const { nodes, coordinatorId: coordinator } = assignment
     logger.info('joined the group of the nodes', { generation: generationId, nodes: nodes.length, coordinator })
-    this.#renewLease(sentMs)
+    this.#renewLease(lease)
   }
 
   async #sendJoin(node: GroupNode): Promise<JoinGroupResponse> {
@@ -233,13 +234,13 @@ export class NodeGroup {
     return members.map(({ memberId }) => ({ memberId, assignment }))
   }
 
-  #renewLease(sentMs: number): void {
+  #renewLease(lease: Deadline): void {
     const { clock } = this.#options
     this.#error = undefined
-    this.#leaseEndMs = sentMs + this.leaseMs
+    this.#lease = lease
     this.#leaseTimer?.cancel()
     // A timer can fire a fraction of a millisecond early.
-    this.#leaseTimer = clock.after(Math.max(0, this.#leaseEndMs - clock.monotonicMs()) + 2, () => this.changes.notify())
+    this.#leaseTimer = clock.after(lease.remainingMs + 2, () => this.changes.notify())
     this.changes.notify()
   }
 
@@ -250,7 +251,7 @@ export class NodeGroup {
     this.#memberId = ''
     this.#assignment = undefined
     this.#isStable = false
-    this.#leaseEndMs = Number.NEGATIVE_INFINITY
+    this.#lease = undefined
     this.#leaseTimer?.cancel()
     this.changes.notify()
     if (memberId === '') return
