@@ -11,7 +11,7 @@ import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { ChaosNode } from '../../support/chaos/chaos-node.ts'
 import { CommittedBytes, frequentCheckpoints, logBytes } from '../../support/chaos/committed-bytes.ts'
-import { nextFaults, snapshotWhileFrozen } from '../../support/chaos/faults.ts'
+import { countsOf, injectAll, nextFaults, snapshotWhileFrozen } from '../../support/chaos/faults.ts'
 import { checkHostProducers, startHostProducers } from '../../support/chaos/host-producers.ts'
 import { StatusWatch } from '../../support/chaos/status-watch.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -83,9 +83,7 @@ async function injectFaults(load: CrashLoad, committed: CommittedBytes, random: 
   const total = chosenRounds(8)
   for (const node of chaosNodes) await snapshotWhileFrozen(node)
   while (kinds.length < total) {
-    const faults = nextFaults(targets).slice(0, total - kinds.length)
-    for (const { kind, text } of faults) console.log(`${new Date().toISOString()} fault ${kinds.push(kind)}: ${text}`)
-    const over = Promise.all(faults.map(({ inject }) => inject()))
+    const over = injectAll(nextFaults(targets).slice(0, total - kinds.length), kinds)
     const endsWithin = (ms: number) => Promise.race([over.then(() => true), delay(ms, false)])
     do {
       await load.resume()
@@ -176,8 +174,7 @@ test('after random faults, no replica has lost a committed record and the mirror
   )
   t.after(() => statusWatch.stop())
   readers = await ChaosReaders.start(here.driver, [...nodes, fixture.cluster].map(({ bootstrap }) => bootstrap).join())
-  const kinds = Map.groupBy(await injectFaults(load, committed, random), kind => kind)
-  t.diagnostic(Array.from(kinds, ([kind, { length }]) => `${kind}: ${length}`).join(', '))
+  t.diagnostic(countsOf(await injectFaults(load, committed, random)))
   t.diagnostic(`${await intruder.stop()} attempts to write a mirror`)
   const promises = await load.stop()
   t.diagnostic(

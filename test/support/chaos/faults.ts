@@ -11,7 +11,7 @@ import type { ChaosNode } from './chaos-node.ts'
 import { logDamage } from './log-damage.ts'
 
 export interface Fault {
-  readonly kind: 'crash' | 'fast restart' | 'clean restart' | 'freeze' | 'disk damage' | 'full disk' | 'partition'
+  readonly kind: string
   readonly text: string
   /** Resolves when the fault is over. */
   readonly inject: () => Promise<void>
@@ -49,13 +49,29 @@ export function nextFaults(targets: FaultTargets): Fault[] {
     // A JVM takes long to start, so Kafka is frozen more often than it is restarted.
     faults.push((random() < 0.3 ? processFault : freeze)(name, kafka, targets))
   }
+  return staggered(faults, random)
+}
+
+/** Lets each fault begin at another time within a second. */
+export function staggered(faults: readonly Fault[], random: Random): Fault[] {
   return faults.map(fault => {
     const afterMs = integerBelow(1000, random)
     return { ...fault, inject: () => delay(afterMs).then(fault.inject) }
   })
 }
 
-function fault(kind: Fault['kind'], text: string, steps: readonly (() => unknown)[]): Fault {
+/** Logs the faults and adds their kinds to those of the run. Resolves when all of them are over. */
+export function injectAll(faults: readonly Fault[], kinds: string[]): Promise<unknown> {
+  for (const { kind, text } of faults) console.log(`${new Date().toISOString()} fault ${kinds.push(kind)}: ${text}`)
+  return Promise.all(faults.map(({ inject }) => inject()))
+}
+
+export function countsOf(kinds: readonly string[]): string {
+  const groups = Map.groupBy(kinds, kind => kind)
+  return Array.from(groups, ([kind, { length }]) => `${kind}: ${length}`).join(', ')
+}
+
+export function fault(kind: string, text: string, steps: readonly (() => unknown)[]): Fault {
   const inject = async (): Promise<void> => {
     for (const step of steps) await step()
   }

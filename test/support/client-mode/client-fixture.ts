@@ -52,7 +52,10 @@ export interface ClientFixture {
   readonly application: TopicSide
   /** The file of a node that authenticates as `user`, except for `rest.listeners`. */
   readonly propertiesOf: (user: 'lockstep' | 'peer') => Record<string, string>
-  readonly startNode: (properties?: Readonly<Record<string, string>>) => Promise<LockstepNode>
+  readonly startNode: (
+    properties?: Readonly<Record<string, string>>,
+    env?: Record<string, string>,
+  ) => Promise<LockstepNode>
   /** The mirrors that are not healthy and the recent output of every process, for the message of a failed test. */
   readonly diagnosis: () => Promise<string>
   readonly close: () => Promise<void>
@@ -109,9 +112,9 @@ async function start(opened: Opened, options: ClientFixtureOptions): Promise<Cli
     here,
     application: new TopicSide(driver, { bootstrap, dataDirectory, auth: authOf('app') }),
     propertiesOf,
-    async startNode(more) {
+    async startNode(more, env = {}) {
       const properties = { ...propertiesOf('lockstep'), ...more }
-      const node = await opened.add(LockstepNode.start({ root, clusterId: cluster.clusterId, properties }))
+      const node = await opened.add(LockstepNode.start({ root, clusterId: cluster.clusterId, properties, env }))
       nodes.push(node)
       return node
     },

@@ -18,15 +18,19 @@ export class BrokerProxy {
     this.#server = server
   }
 
-  /** Listens on `port` and connects to `target` for every client. */
+  /**
+   * Listens on `port` and connects to `target` for every client. With `outlivesClient`, the broker's half stays open
+   * until `cut`.
+   */
   static async start(
     port: number,
     target: number,
     serve: (connection: ProxiedConnection) => void,
+    { outlivesClient = false } = {},
   ): Promise<BrokerProxy> {
     const server = createServer()
     const proxy = new BrokerProxy(server)
-    server.on('connection', client => serve(proxy.#join(client, connect(target, '127.0.0.1'))))
+    server.on('connection', client => serve(proxy.#join(client, connect(target, '127.0.0.1'), outlivesClient)))
     server.listen(port, '127.0.0.1')
     await once(server, 'listening')
     return proxy
@@ -39,17 +43,18 @@ export class BrokerProxy {
   }
 
   /** The end of one half ends the other. */
-  #join(client: Socket, broker: Socket): ProxiedConnection {
+  #join(client: Socket, broker: Socket, outlivesClient: boolean): ProxiedConnection {
     const cut = () => {
       client.destroy()
       broker.destroy()
     }
     for (const socket of [client, broker]) {
       this.#sockets.add(socket)
-      socket.on('error', cut)
+      const end = outlivesClient && socket === client ? () => client.destroy() : cut
+      socket.on('error', end)
       socket.on('close', () => {
         this.#sockets.delete(socket)
-        cut()
+        end()
       })
     }
     return { client, broker, cut }
