@@ -1,6 +1,6 @@
 /** Batches that only use up offsets. Pure. */
 import assert from 'node:assert/strict'
-import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { type Compression, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { FILLER_HEADER } from '../../../protocol/batches/filler-record.ts'
 import type { RecordInput } from '../../../protocol/batches/record-encoder.ts'
@@ -16,12 +16,13 @@ const TOMBSTONE_KEY_BYTES_MAX = 4 * 1024 * 1024
 /** Records with an empty key, since a compacted topic refuses null. It is slow to build, so reuse it. */
 export function fillerBatch(count: number, timestamp: number): Buffer {
   assert(count >= 1 && count <= FILLER_RECORDS_MAX, 'a filler batch has 1 to 65,536 records')
-  return repeated({ timestamp: BigInt(timestamp), key: Buffer.alloc(0), value: null }, count)
+  return repeated({ timestamp: BigInt(timestamp), key: Buffer.alloc(0), value: null }, count, 'zstd')
 }
 
 /**
  * Fills a gap with tombstones for the key of the record that follows it, which makes compaction remove them. They carry
- * that record's timestamp. Undefined if it has no key. The batches are built as they are read.
+ * that record's timestamp. Undefined if it has no key. The batches are built as they are read. Consumers must read
+ * past them, so they use gzip, which every client supports. KafkaJS stops at a zstd batch.
  */
 export function tombstoneFillers(
   gap: GapWrite,
@@ -47,15 +48,15 @@ function* tombstoneBatches(
   for (let baseOffset = gap.offset; baseOffset < end; baseOffset += count) {
     if (template === undefined || count > end - baseOffset) {
       count = Math.min(count, end - baseOffset)
-      template = repeated(tombstone, count)
+      template = repeated(tombstone, count, 'gzip')
     }
     while (template.length > batchBytesMax && count > 1) {
       count = Math.floor(count / 2)
-      template = repeated(tombstone, count)
+      template = repeated(tombstone, count, 'gzip')
     }
     yield { kind: 'batch', baseOffset, count, bytes: Buffer.from(template), maxTimestamp }
   }
 }
 
-const repeated = (record: RecordInput, count: number): Buffer =>
-  buildBatch({ records: new Array<RecordInput>(count).fill(record), compression: 'zstd', compressionLevel: 6 })
+const repeated = (record: RecordInput, count: number, compression: Compression): Buffer =>
+  buildBatch({ records: new Array<RecordInput>(count).fill(record), compression, compressionLevel: 6 })

@@ -121,6 +121,7 @@ test('tombstones fill a gap exactly, with the key and timestamp of the next reco
   const gap = { kind: 'gap', offset: 0, count: 1001 } as const
   const fillers = [...(tombstoneFillers(gap, onlyBatch(plan([batchAt(1001, [10])])), 300) ?? [])]
   ok(fillers.length > 2 && fillers.every(({ bytes }) => bytes.length <= 300))
+  deepEqual(new Set(fillers.map(({ bytes }) => compressionOf(readBatchHeader(bytes, 0)))), new Set(['gzip']))
   deepEqual(
     fillers.flatMap(produce).map(({ offset, key, value, timestamp }) => [offset, String(key), value, timestamp]),
     Array.from({ length: 1001 }, (_, offset) => [offset, 'key', null, 5n]),
