@@ -58,7 +58,7 @@ test('the cost of gaps depends on the filler', () => {
   match(statement({ sample: sparse }), /with markers takes about 14 hours and 78 GB/)
   match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 116 days/)
   const policy = { gaps: 'markers', tombstones: true } as const
-  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 9 minutes and 900 MB/)
+  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 9 minutes and 3 GB/)
 })
 
 test('a topic with gaps cannot be exact without a filler, and one without gaps only until it has one', () => {

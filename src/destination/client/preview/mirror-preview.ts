@@ -24,7 +24,7 @@ const FILLER_BYTES = 0.41
 const FILLERS_PER_CORE_SECOND = 10_000_000
 const MARKER_BYTES = 78
 const TRANSACTIONS_PER_SECOND = 100
-const TOMBSTONE_BYTES = 0.9
+const TOMBSTONE_BYTES = 2.3
 /** Assumed: a gap costs four round trips of 5 ms, and tombstones are as fast as other small records. */
 const GAPS_PER_SECOND = 50
 const TOMBSTONES_PER_SECOND = 2_000_000
