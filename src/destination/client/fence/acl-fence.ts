@@ -16,7 +16,7 @@ import { denyWrite, EVERYONE, grantsWrite, grantsWriteToEveryone, lockedOutOf } 
 import { requireNoRefusal, WithheldGrants } from './withheld-grants.ts'
 
 export interface AclFenceOptions {
-  readonly cache: Pick<ClusterCache, 'acls' | 'facts'>
+  readonly cache: Pick<ClusterCache, 'acls' | 'facts' | 'topics'>
   readonly store: Store
   /** The link's principal, if the operator has named it. */
   readonly principal: string | undefined
@@ -97,6 +97,7 @@ export class AclFence {
         else created.push(acl)
       }
       await this.#guard(link.mirrors, created.filter(grantsWrite))
+      await this.#withheld.setSynced([...withheld, ...created.filter(grantsWriteToEveryone)], true)
       await this.#withheld.withhold(withheld)
       await this.#disown(created)
       return [...refused, ...(await this.#acls.create(created))]
@@ -112,7 +113,12 @@ export class AclFence {
         isFenceDeny(acl) && this.isFenced(acl.resourceName) && this.#writers(acl.resourceName, own).has(acl.principal)
       const { kept = [], deleted = [] } = Object.groupBy(acls, acl => (isNeeded(acl) ? 'kept' : 'deleted'))
       await this.#updateDenied(kept, 'add')
-      return await this.#acls.delete(deleted)
+      const refused = await this.#acls.delete(deleted)
+      await this.#withheld.setSynced(
+        deleted.filter(acl => grantsWriteToEveryone(acl) && !this.#acls.has(acl)),
+        false,
+      )
+      return refused
     })
   }
 
@@ -156,6 +162,11 @@ export class AclFence {
     return new Set(grants.map(({ principal }) => principal).filter(name => name !== EVERYONE && !own.has(name)))
   }
 
+  #writableTopics(): string[] {
+    const names = this.#options.cache.topics.all().map(({ name }) => name)
+    return names.filter(name => !this.isFenced(name) && !name.startsWith('__'))
+  }
+
   #deniesOf(topic: string): AclBinding[] {
     return this.deniedWriters(topic).map(principal => denyWrite(topic, principal))
   }
@@ -173,6 +184,7 @@ export class AclFence {
       ...topics.filter(topic => !toDeny.has(topic) && !this.isFenced(topic)).map(topic => this.#denied.put(topic, [])),
     ])
     requireNoRefusal(await this.#acls.create(missing), 'the write fence could not be created')
+    if (this.#options.cache.facts.mayAlterAcls) await this.#withheld.withdraw(topics, () => this.#writableTopics())
     // The operator has corrected the link's principal.
     const mistaken = topics.flatMap(topic => this.#deniesOf(topic)).filter(({ principal }) => own.has(principal))
     requireNoRefusal(await this.#acls.delete(mistaken), "the DENY for the link's own principal could not be deleted")

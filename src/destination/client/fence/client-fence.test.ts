@@ -116,6 +116,33 @@ test('a synced grant for everyone is withheld from each mirror until its own rel
   deepEqual([may('WRITE'), bench.acls()], [topics, [grant]])
 })
 
+test("a grant for everyone that was synced before a mirror existed is withheld too, but not the operator's", async t => {
+  const bench = await ClientBench.start(t)
+  const operators = allow('*', 'open')
+  await bench.node.controller.acls.createAcls([operators])
+  const destination = await bench.open()
+  await release(destination, await createMirror(destination, 'app.promoted'))
+  const grants = [allow('*', 'orders', { operation: ALL_OPERATIONS }), allow('*', 'app.', prefixed)]
+  await destination.createAcls(grants)
+  const mirrors = ['orders', 'app.new', 'open']
+  const writable = () => [...mirrors, 'app.promoted'].filter(topic => bench.allows('anyone', 'WRITE', topic))
+  // The second round mirrors the topics again, as after a rollback.
+  for (let round = 0; round < 2; round++) {
+    const topicIds = await Promise.all(mirrors.map(name => createMirror(destination, name)))
+    deepEqual(writable(), ['open', 'app.promoted'])
+    ok(bench.allows('anyone', 'READ', 'orders'))
+    await Promise.all(topicIds.map(topicId => release(destination, topicId)))
+    deepEqual(new Set(bench.acls()), new Set([operators, ...grants]))
+    for (const name of mirrors) await bench.deleteTopic(name)
+    await destination.poll()
+  }
+  await destination.deleteAcls(grants)
+  await bench.node.controller.acls.createAcls(grants)
+  await destination.poll()
+  await createMirror(destination, 'orders')
+  ok(bench.allows('anyone', 'WRITE', 'orders'))
+})
+
 test('a withheld grant that the source drops is never created', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()

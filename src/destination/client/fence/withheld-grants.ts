@@ -20,26 +20,56 @@ export function requireNoRefusal(refused: readonly AclRefusal[], failure: string
   if (refused[0]) throw new Error(`${failure}: ${refused[0].message}`)
 }
 
+const copiesOf = (acl: AclBinding, topics: readonly string[]): AclBinding[] =>
+  topics.filter(topic => coversTopic(acl, topic)).map(topic => onTopic(acl, topic))
+
 /** Calls must not overlap. */
 export class WithheldGrants {
   readonly #acls: AclCache
   readonly #grants: StoredValues<WithheldGrant>
+  /** Withheld or not. A grant that is not listed here is the operator's, and is never changed. */
+  readonly #synced: StoredValues<AclBinding>
 
   constructor(acls: AclCache, store: Store) {
     this.#acls = acls
     this.#grants = new StoredValues(store, 'withheld-acl/')
+    this.#synced = new StoredValues(store, 'synced-grant/')
   }
 
   all(): WithheldGrant[] {
     return this.#grants.keys().flatMap(key => this.#grants.get(key) ?? [])
   }
 
-  async withhold(acls: readonly AclBinding[]): Promise<void> {
+  /** Call it before the grants are created, and after they are deleted. */
+  async setSynced(grants: readonly AclBinding[], isSynced: boolean): Promise<void> {
+    await Promise.all(grants.map(acl => this.#synced.put(aclKey(acl), isSynced ? acl : undefined)))
+  }
+
+  /**
+   * Withholds the grants that were synced before these topics became mirrors. Clients may depend on such a grant by
+   * now, so the `writable` topics keep it by name.
+   */
+  async withdraw(mirrors: readonly string[], writable: () => readonly string[]): Promise<void> {
+    const acls = this.#synced
+      .keys()
+      .flatMap(key => this.#synced.get(key) ?? [])
+      .filter(acl => this.#acls.has(acl) && mirrors.some(topic => coversTopic(acl, topic)))
+    if (acls.length === 0) return
+    await this.withhold(acls, writable())
+    requireNoRefusal(await this.#acls.delete(acls), 'a synced ACL that lets every client write could not be withheld')
+  }
+
+  async withhold(acls: readonly AclBinding[], writable: readonly string[] = []): Promise<void> {
     const reading = (acl: AclBinding): AclBinding[] =>
       acl.operation === ALL_OPERATIONS
         ? [AclOperation.READ, AclOperation.DESCRIBE_CONFIGS].map(operation => ({ ...acl, operation }))
         : [{ ...acl, operation: AclOperation.DESCRIBE }]
-    await this.#substitute(acls.map(acl => [this.#grants.get(aclKey(acl)) ?? { acl, substitutes: [] }, reading(acl)]))
+    await this.#substitute(
+      acls.map(acl => [
+        this.#grants.get(aclKey(acl)) ?? { acl, substitutes: [] },
+        [...reading(acl), ...copiesOf(acl, writable)],
+      ]),
+    )
   }
 
   /** Grants the writes to the `released` topics. `mirrors` are the topics that stay fenced. */
@@ -47,8 +77,7 @@ export class WithheldGrants {
     const { waiting = [], due = [] } = Object.groupBy(this.all(), ({ acl }) =>
       mirrors.some(topic => coversTopic(acl, topic)) ? 'waiting' : 'due',
     )
-    const copies = (acl: AclBinding) => released.flatMap(topic => (coversTopic(acl, topic) ? onTopic(acl, topic) : []))
-    await this.#substitute(waiting.map(grant => [grant, copies(grant.acl)]))
+    await this.#substitute(waiting.map(grant => [grant, copiesOf(grant.acl, released)]))
     const acls = due.map(({ acl }) => acl)
     requireNoRefusal(await this.#acls.create(acls), 'a withheld ACL could not be created')
     await this.disown(acls)
