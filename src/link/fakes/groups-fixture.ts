@@ -11,8 +11,10 @@ const filters = JSON.stringify({
 export const syncing = { 'consumer.offset.sync.enable': 'true', 'consumer.offset.group.filters': filters }
 
 /** With two mirrored partitions: 10 and 4 records. */
-export async function mirroring(configs: Record<string, string> = syncing): Promise<EngineFixture> {
-  const fixture = new EngineFixture()
+export async function mirroring(
+  configs: Record<string, string> = syncing,
+  fixture = new EngineFixture(),
+): Promise<EngineFixture> {
   await fixture.start()
   const prefix = configs['cluster.link.prefix'] ?? ''
   const [first, second] = fixture.source.addTopic('orders', 2).partitions

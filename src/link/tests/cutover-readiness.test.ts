@@ -4,7 +4,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import type { CutoverRequest } from '../api/cutover-api.ts'
-import { batchAt, type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
@@ -348,4 +348,14 @@ test('a reverse leaves the source writable while one of its group coordinators i
   match(row?.errorMessage ?? '', /cannot be reversed: .*coordinator is offline/)
   await fixture.pass(3000)
   deepEqual(writable(fixture), [true, false])
+})
+
+test('a blocker of the handover fails the check only if it lasts', async () => {
+  const fixture = new EngineFixture()
+  fixture.cluster.fence.override(new Map([['retention.ms', '-1']]))
+  await mirroring(syncing, fixture)
+  const { blockers } = fixture.cluster.fence
+  blockers.set(0, 'the log is being filled')
+  match((await report(fixture)).of('mirrors'), /^FAILED orders: A promote would wait: the log is being filled/m)
+  equal((await report(fixture, {}, tick => tick === 6 && blockers.clear())).of('mirrors'), '')
 })

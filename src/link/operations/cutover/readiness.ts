@@ -1,7 +1,9 @@
 /** The readiness report: what would prevent a cutover, or affect clients after it. It changes nothing. */
 
+import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverRecord, CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { tasksWhere } from '../../api/task-rows.ts'
@@ -33,6 +35,8 @@ const LAG_MS_MAX = 10_000
 const MARGIN_MS = 5000
 /** Some checks watch the source for 6 seconds. */
 const TIMEOUT_MS_MIN = 10_000
+const BLOCKER_POLLS = 8
+const BLOCKER_POLL_MS = 500
 const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 const FINAL_SYNCS = new Set<string>(tasksWhere(row => row.isFinalSync))
 /** In these states, a group would not resume at its source offset. */
@@ -125,7 +129,7 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
   await Promise.all(
     link.mirrors.map(async ({ mirrorTopic, topicId }) => {
       if (problems.get(mirrorTopic)) return
-      const [blocker] = (await link.destination.handOver.preview(topicId, 'promote')).blockers.values()
+      const blocker = await lastingBlocker(link, topicId)
       if (blocker) problems.set(mirrorTopic, `A promote would wait: ${blocker}.`)
     }),
   )
@@ -139,6 +143,18 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
         finding(BLOCKS_PROMOTE.has(code) ? 'FAILED' : 'WARNING', topic, `The mirror's health is ${level}: ${message}.`),
       )
   })
+}
+
+/**
+ * Ignores a blocker that ends by itself within seconds. Kafka Streams purges a repartition topic right behind its
+ * consumer, so such a mirror often has to skip a few offsets.
+ */
+async function lastingBlocker({ destination, clock, signal }: CheckedLink, topicId: Uuid): Promise<string | undefined> {
+  for (let polls = 1; ; polls++) {
+    const [blocker] = (await destination.handOver.preview(topicId, 'promote')).blockers.values()
+    if (blocker === undefined || polls === BLOCKER_POLLS) return blocker
+    await sleep(clock, BLOCKER_POLL_MS, signal)
+  }
 }
 
 function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number): Finding[] {
