@@ -253,6 +253,7 @@ function autoCreateRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions[
     const record = desired.link(linkId)
     if (record?.remoteClusterId === undefined) throw new SourceError('retriable', 'the source has not been reached yet')
     const { remoteClusterId: clusterId } = record
+    await destination.refreshTopics?.()
     return await autoCreateMirrors({
       desired,
       destination,

@@ -2,12 +2,15 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
+import { ZERO_UUID } from '../../core/uuid.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
-import type { PlannedMirror } from '../ports/index.ts'
+import type { DestinationTopic, PlannedMirror } from '../ports/index.ts'
 
 async function linked(t: TestContext) {
   const fixture = new EngineFixture()
   const adapter: { refusal?: string | undefined; policy?: string | undefined } = {}
+  /** Deleted topics that the destination's cache still has. */
+  const outdated = new Map<string, DestinationTopic>()
   fixture.cluster.fence.override(new Map([['cleanup.policy', 'compact,delete']]))
   const open = fixture.cluster.destination.bind(fixture.cluster)
   fixture.cluster.destination = process => {
@@ -18,6 +21,8 @@ async function linked(t: TestContext) {
     return {
       ...destination,
       needsOverride: () => true,
+      topic: name => outdated.get(name) ?? destination.topic(name),
+      refreshTopics: async () => outdated.clear(),
       fence: destination.fence && { ...destination.fence, follow },
       handOver: { ...destination.handOver, refusal: async () => adapter.refusal },
       previewMirror: async ({ topic, source }: PlannedMirror) => [
@@ -32,7 +37,7 @@ async function linked(t: TestContext) {
   topic.partitions[0]?.append(batchAt(0, 3))
   const act = async (action: MirrorAction, validateOnly: boolean) =>
     (await engine.alterMirrors('west', action, { selection: { names: ['orders'] }, validateOnly }))[0]
-  return { fixture, engine, topic, adapter, act }
+  return { fixture, engine, topic, adapter, act, outdated }
 }
 
 test('only a dry run lets the destination read the source for its preview', async t => {
@@ -109,4 +114,27 @@ test('the fence learns of a synced config at once, and retention spares a compac
   await engine.runTask('west', 'TopicConfigsSync')
   await fixture.settle()
   deepEqual([adapter.policy, await atRisk()], ['compact', 0])
+})
+
+test('a name is free as soon as its topic is deleted, for a request and for auto-creation', async t => {
+  const { fixture, engine, outdated } = await linked(t)
+  const deleted = (name: string) => outdated.set(name, { name, topicId: ZERO_UUID, partitions: 1 })
+  deleted('orders')
+  await engine.createMirror('west', mirrorRequest('orders'))
+  const topicFilters = [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }]
+  const configs = {
+    'auto.create.mirror.topics.enable': 'true',
+    'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters }),
+  }
+  await engine.alterLinkConfigs(
+    'west',
+    Object.entries(configs).map(([name, value]) => ({ name, value, operation: 'SET' })),
+    { validateOnly: false },
+  )
+  await fixture.settle()
+  fixture.source.addTopic('clicks', 1)
+  deleted('clicks')
+  engine.runTask('west', 'AutoCreateMirror')
+  await fixture.settle()
+  equal(engine.describeMirror('west', 'clicks').status, 'ACTIVE')
 })

@@ -54,6 +54,7 @@ export async function createMirror(
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const mirrorTopic = mirrorNameOf(subject.request, runtime.configs)
+  if (context.destination.topic(mirrorTopic)) await context.destination.refreshTopics?.()
   const warnings = await context.operations.run(topicNameQueue(mirrorTopic), async () => {
     requireMet(nameIsFree(mirrorTopic, nameOwner(context, mirrorTopic)))
     const { configs } = runtime
