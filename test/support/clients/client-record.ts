@@ -79,6 +79,13 @@ export interface ClientReader {
   readonly read: (place: ClientPlace, topic: string, isolation: Isolation) => Promise<PlacedRecord[]>
 }
 
+/** A read of a topic of one partition, from its start to `lastOffset`. It returns `offset key value` per record. */
+export interface BoundedRead extends ClientPlace {
+  readonly topic: string
+  readonly isolation: Isolation
+  readonly lastOffset: number
+}
+
 /** By partition, then by offset. */
 export function inOrder(records: readonly PlacedRecord[]): PlacedRecord[] {
   return [...records].sort((left, right) => left.partition - right.partition || left.offset - right.offset)

@@ -1,7 +1,7 @@
 // KafkaJS as writer, with and without transactions, and as reader that follows topics in a group; used by suites of
 // clients.
 import { CompressionTypes, type EachMessagePayload, Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs'
-import type { ClientWriter, TransactionalWriter } from './client-record.ts'
+import type { BoundedRead, ClientWriter, TransactionalWriter } from './client-record.ts'
 import { kafkaJsOptions } from './client-security.ts'
 import type { Follower, Following, Seen } from './follower.ts'
 import './kafkajs-timers.ts'
@@ -88,6 +88,36 @@ export async function readTopicsByPattern(of: {
       consumer.run({ eachMessage }).catch(reject)
     })
     await consumer.stop()
+  } finally {
+    await consumer.disconnect()
+  }
+  return seen
+}
+
+export async function readWithKafkaJs({
+  bootstrap,
+  auth,
+  topic,
+  isolation,
+  lastOffset,
+}: BoundedRead): Promise<string[]> {
+  const consumer = retryingKafkaJs(bootstrap, kafkaJsOptions(auth)).consumer({
+    groupId: `${topic}-${isolation}`,
+    readUncommitted: isolation === 'read_uncommitted',
+    maxWaitTimeInMs: 100,
+  })
+  const seen: string[] = []
+  await consumer.connect()
+  try {
+    await consumer.subscribe({ topic, fromBeginning: true })
+    await new Promise<void>((resolve, reject) => {
+      consumer.on(consumer.events.CRASH, ({ payload }) => reject(payload.error))
+      const eachMessage = async ({ message: { offset, key, value } }: EachMessagePayload) => {
+        seen.push(`${offset} ${key} ${value}`)
+        if (Number(offset) >= lastOffset) resolve()
+      }
+      consumer.run({ eachMessage, autoCommit: false }).catch(reject)
+    })
   } finally {
     await consumer.disconnect()
   }

@@ -59,6 +59,13 @@ export function tieredStorageJars(version: KafkaVersion): Promise<string> {
   })
 }
 
+/** Folder with the file connectors of Kafka Connect. */
+export function fileConnectorJars(version: KafkaVersion): Promise<string> {
+  return cached(`connect-file/${version}`, folder => copyDependencies('connect-file.xml', version, folder), {
+    lock: 'maven',
+  })
+}
+
 /** Versions that need ZooKeeper; 2.1 is the oldest that a source may be. */
 export type OldKafkaVersion = '2.1.1' | '2.8.2'
 

@@ -6,12 +6,16 @@ import { type RunningProcess, startProcess } from '../child-process.ts'
 import { streamsClassPath } from '../java/driver.ts'
 import type { TopicSide } from './topic-side.ts'
 
-export async function startWordCount(bootstrap: string): Promise<RunningProcess & { close: () => Promise<void> }> {
+export async function startWordCount(
+  bootstrap: string,
+  properties: Readonly<Record<string, string>> = {},
+): Promise<RunningProcess & { close: () => Promise<void> }> {
   const state = await mkdtemp(join(tmpdir(), 'lockstep-streams-'))
   const quick = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
   const logging = '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'
   const classPath = ['-cp', await streamsClassPath('4.3.1')]
-  const main = ['lockstep.streams.WordCount', bootstrap, 'word-count', state]
+  const further = Object.entries(properties).map(([name, value]) => `${name}=${value}`)
+  const main = ['lockstep.streams.WordCount', bootstrap, 'word-count', state, ...further]
   const child = await startProcess('java', [...quick, logging, ...classPath, ...main])
   const close = async () => {
     await child.kill()

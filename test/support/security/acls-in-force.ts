@@ -1,7 +1,7 @@
 // Waits until brokers have heard of ACLs: each judges by what it knows, and whoever grants is answered before; used by
 // the secured cluster.
 import { strictEqual } from 'node:assert/strict'
-import { ANY } from '../../../src/metadata/acl.ts'
+import { ALL_OPERATIONS, ANY } from '../../../src/metadata/acl.ts'
 import {
   AclOperation,
   type AclOperationName,
@@ -25,7 +25,8 @@ export async function areInForce(acls: readonly Acl[], addresses: readonly strin
       async connection => {
         for (const [type, resourceNameFilter, , principalFilter, , operation] of acls) {
           const filter = { ...anyOf, resourceTypeFilter: AclResource[type as AclResourceName], resourceNameFilter }
-          const request = { ...filter, principalFilter, operation: AclOperation[operation as AclOperationName] }
+          const code = operation === 'ALL' ? ALL_OPERATIONS : AclOperation[operation as AclOperationName]
+          const request = { ...filter, principalFilter, operation: code }
           const { response } = await connection.send(DescribeAclsApi, request)
           strictEqual(response.resources.length, 1, `${address}: ${principalFilter} ${operation} ${resourceNameFilter}`)
         }

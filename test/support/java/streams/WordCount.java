@@ -17,8 +17,9 @@ import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.state.Stores;
 
 /**
- * Arguments: bootstrap servers, application id, state directory. Reads lines from the topic `lines` and writes every new
- * count of a word, as text, to the topic `counts`. Prints its states; runs until it is killed.
+ * Arguments: bootstrap servers, application id, state directory, and further properties as NAME=VALUE. Reads lines from
+ * the topic `lines` and writes every new count of a word, as text, to the topic `counts`. Prints its states; runs until
+ * it is killed.
  */
 public final class WordCount {
     private WordCount() {}
@@ -36,6 +37,10 @@ public final class WordCount {
         properties.put("main.consumer.session.timeout.ms", "10000");
         properties.put("main.consumer.auto.offset.reset", "earliest");
         properties.put("metadata.max.age.ms", "5000");
+        for (String property : Arrays.copyOfRange(arguments, 3, arguments.length)) {
+            String[] parts = property.split("=", 2);
+            properties.put(parts[0], parts[1]);
+        }
         KafkaStreams streams = new KafkaStreams(topology().build(), properties);
         streams.setStateListener((state, before) -> System.out.println("state " + state));
         streams.setUncaughtExceptionHandler(error -> {
