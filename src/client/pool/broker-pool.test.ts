@@ -1,13 +1,14 @@
-/** Connections that a firewall has dropped without a reset. */
+/** Brokers and connections that do not respond. */
 
-import { deepEqual, rejects } from 'node:assert/strict'
-import { test } from 'node:test'
+import { deepEqual, equal, notEqual, rejects } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { systemClock } from '../../core/clock.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { respondToApiVersions, startRaw } from '../../network/fakes/raw-server.ts'
 import { MetadataApi } from '../../protocol/messages/03-metadata.ts'
 import { DEFAULTS } from '../../source/fakes/fetch-bench.ts'
-import { BrokerPool } from './broker-pool.ts'
+import { BrokerPool, type Lane } from './broker-pool.ts'
 
 test('a timeout also closes the idle connections to the same broker', async t => {
   const clock = new ManualClock()
@@ -26,4 +27,36 @@ test('a timeout also closes the idle connections to the same broker', async t =>
   await timedOut
   await waiting.closed
   deepEqual([idle.isOpen, recent.isOpen, elsewhere.isOpen], [false, true, true])
+})
+
+function destinationPool(t: TestContext, ports: readonly number[]): BrokerPool {
+  const settings = { ...DEFAULTS, clusterId: undefined }
+  const pool = new BrokerPool({
+    settings,
+    remote: 'destination',
+    clock: systemClock,
+    random: () => 0.5,
+    logger: silentLogger,
+  })
+  t.after(() => pool.close())
+  pool.learnBrokers(ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port, rack: null })))
+  return pool
+}
+
+test('requests for the controller do not share a connection with the others', async t => {
+  const pool = destinationPool(t, [await startRaw(t, respondToApiVersions)])
+  const connectionOf = (lane: Lane) => pool.sendToAny(async connection => connection, undefined, lane)
+  const forController = await connectionOf('controller')
+  notEqual(await connectionOf('broker'), forController)
+  equal(await pool.sendToFirstThatServes(async connection => connection, undefined, 'controller'), forController)
+})
+
+test('a broker that could not be reached is named, and avoided while another caller connects to it', async t => {
+  let attempts = 0
+  const cutOff = await startRaw(t, (_frame, socket) => ++attempts === 1 && socket.resetAndDestroy())
+  const port = await startRaw(t, respondToApiVersions)
+  const pool = destinationPool(t, [cutOff, port])
+  await rejects(pool.sharedTo(1), /destination broker 1 cannot be reached/)
+  pool.sharedTo(1).catch(() => {})
+  equal(await pool.sendToAny(async connection => connection.port, AbortSignal.timeout(5000)), port)
 })

@@ -48,6 +48,12 @@ export interface BrokerPoolOptions extends NameServices {
 /** How many known brokers to try before the bootstrap servers. Each unresponsive one costs a connect timeout. */
 const KNOWN_BROKERS_TRIED = 2
 
+/**
+ * A broker handles one request of a connection at a time. Requests that it forwards to the controller therefore have
+ * their own shared connections, or they would hold up all others while the controller is down.
+ */
+export type Lane = 'broker' | 'controller'
+
 /** Rejects with SourceError, or the reason of the caller's signal. Host names are resolved for every connection. */
 export class BrokerPool {
   readonly remote: 'source' | 'destination'
@@ -55,7 +61,9 @@ export class BrokerPool {
   readonly owner: 'link' | 'node'
   readonly #options: BrokerPoolOptions
   readonly #closing = new AbortController()
-  readonly #shared = new Map<string, Promise<BrokerConnection>>()
+  readonly #shared: Record<Lane, Map<string, Promise<BrokerConnection>>> = { broker: new Map(), controller: new Map() }
+  /** The entries of `#shared` that are no longer connecting. */
+  readonly #established = new WeakSet<Promise<BrokerConnection>>()
   /** All open connections, shared or dedicated. */
   readonly #open = new Set<BrokerConnection>()
   /** Addresses that have responded before. A later failure there is an outage, not a wrong advertised listener. */
@@ -111,11 +119,12 @@ export class BrokerPool {
     this.#brokers = new Map(brokers.map(broker => [broker.id, broker]))
     const valid = new Set(brokers.map(addressOf))
     for (const address of this.#unreached.keys()) if (!valid.has(address)) this.#unreached.delete(address)
-    for (const [address, connection] of this.#shared) {
-      if (valid.has(address)) continue
-      this.#shared.delete(address)
-      connection.then(found => found.close()).catch(() => {})
-    }
+    for (const shared of Object.values(this.#shared))
+      for (const [address, connection] of shared) {
+        if (valid.has(address)) continue
+        shared.delete(address)
+        connection.then(found => found.close()).catch(() => {})
+      }
   }
 
   /** A new connection to a bootstrap server, tried in random order; the caller closes it. */
@@ -160,7 +169,7 @@ export class BrokerPool {
       return connection
     } catch (error) {
       signal?.throwIfAborted()
-      const failure = this.#advertisedListenerError(broker, sourceErrorOf(error))
+      const failure = this.#connectError(broker, sourceErrorOf(error))
       this.#unreached.set(addressOf(broker), failure)
       throw failure
     }
@@ -208,22 +217,28 @@ export class BrokerPool {
   }
 
   /** The shared connection for requests to a broker. Opens it if needed. */
-  async sharedTo(brokerId: number, signal?: AbortSignal): Promise<BrokerConnection> {
+  async sharedTo(brokerId: number, signal?: AbortSignal, lane: Lane = 'broker'): Promise<BrokerConnection> {
     const address = addressOf(this.#knownBroker(brokerId))
-    const known = this.#shared.get(address)
+    const shared = this.#shared[lane]
+    const known = shared.get(address)
     if (known) {
       const connection = await abortable(known, signal)
       const { renewal } = connection
       if (!renewal || (await abortable(isRenewed(renewal), signal))) return connection
-      if (this.#shared.get(address) === known) this.#shared.delete(address)
-      return await this.sharedTo(brokerId, signal)
+      if (shared.get(address) === known) shared.delete(address)
+      return await this.sharedTo(brokerId, signal, lane)
     }
     const opening = this.connectTo(brokerId, this.signal)
-    this.#shared.set(address, opening)
+    shared.set(address, opening)
     const forget = () => {
-      if (this.#shared.get(address) === opening) this.#shared.delete(address)
+      if (shared.get(address) === opening) shared.delete(address)
     }
-    opening.then(connection => connection.closed).then(forget, forget)
+    opening
+      .then(connection => {
+        this.#established.add(opening)
+        return connection.closed
+      })
+      .then(forget, forget)
     return await abortable(opening, signal)
   }
 
@@ -232,14 +247,14 @@ export class BrokerPool {
    * first, and then the bootstrap servers. Only a connection failure moves on to the next broker; an error response
    * does not.
    */
-  async sendToAny<T>(query: (connection: BrokerConnection) => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const ids = this.#shuffled([...this.#brokers.values()])
-    const isOpen = (broker: SourceBroker) => this.#shared.has(addressOf(broker))
-    const open = ids.filter(isOpen)
-    const candidates = [...open, ...ids.filter(broker => !isOpen(broker))].slice(0, KNOWN_BROKERS_TRIED)
-    for (const { id } of candidates) {
+  async sendToAny<T>(
+    query: (connection: BrokerConnection) => Promise<T>,
+    signal?: AbortSignal,
+    lane: Lane = 'broker',
+  ): Promise<T> {
+    for (const { id } of this.#byPreference(lane).slice(0, KNOWN_BROKERS_TRIED)) {
       try {
-        return await query(await this.sharedTo(id, signal))
+        return await query(await this.sharedTo(id, signal, lane))
       } catch (error) {
         signal?.throwIfAborted()
         if (!isConnectionFailure(error)) throw sourceErrorOf(error)
@@ -266,14 +281,14 @@ export class BrokerPool {
   async sendToFirstThatServes<T>(
     request: (connection: BrokerConnection) => Promise<T | undefined>,
     signal?: AbortSignal,
+    lane: Lane = 'broker',
   ): Promise<T | undefined> {
-    const first = await this.sendToAny(request, signal)
+    const first = await this.sendToAny(request, signal, lane)
     if (first !== undefined) return first
     await this.metadata([], { signal })
-    const isClosed = (broker: SourceBroker): number => Number(!this.#shared.has(addressOf(broker)))
-    for (const { id } of this.#shuffled(this.brokers).sort((a, b) => isClosed(a) - isClosed(b))) {
+    for (const { id } of this.#byPreference(lane)) {
       try {
-        const response = await request(await this.sharedTo(id, signal))
+        const response = await request(await this.sharedTo(id, signal, lane))
         if (response !== undefined) return response
       } catch (error) {
         signal?.throwIfAborted()
@@ -286,7 +301,18 @@ export class BrokerPool {
   async close(): Promise<void> {
     this.#closing.abort(new SourceError('retriable', `the connection to the ${this.remote} is closed`))
     for (const connection of this.#open) connection.close()
-    await Promise.allSettled(this.#shared.values())
+    await Promise.allSettled(Object.values(this.#shared).flatMap(shared => [...shared.values()]))
+  }
+
+  /** A broker that could not be reached comes last, even while another caller is connecting to it again. */
+  #byPreference(lane: Lane): SourceBroker[] {
+    const rank = (address: string): number => {
+      const shared = this.#shared[lane].get(address)
+      if (shared && this.#established.has(shared)) return 0
+      if (this.#unreached.has(address)) return 3
+      return shared ? 1 : 2
+    }
+    return this.#shuffled(this.brokers).sort((a, b) => rank(addressOf(a)) - rank(addressOf(b)))
   }
 
   async #queryBootstrap<T>(query: (connection: BrokerConnection) => Promise<T>, signal?: AbortSignal): Promise<T> {
@@ -415,10 +441,15 @@ export class BrokerPool {
     )
   }
 
-  #advertisedListenerError(broker: SourceBroker, error: SourceError): SourceError {
+  #connectError(broker: SourceBroker, error: SourceError): SourceError {
     const address = `${broker.host}:${broker.port}`
     const suspicious = error.failure === 'dns' || error.failure === 'timeout'
-    if (!suspicious || this.#reached.has(address) || this.isBootstrap(address)) return error
+    if (!suspicious || this.#reached.has(address) || this.isBootstrap(address)) {
+      // The status of a mirror shows errors of both clusters, and an address does not say which one is meant.
+      if (this.remote === 'source' || !(suspicious || error.failure === 'tcp')) return error
+      const message = `destination broker ${broker.id} cannot be reached: ${error.message}`
+      return new SourceError(error.failure, message, { cause: error })
+    }
     const what = `the ${this.remote} advertises broker ${broker.id} at ${address}, which cannot be reached from here`
     return new SourceError('advertised-listener', `${what}: ${error.message}`, { cause: error })
   }
