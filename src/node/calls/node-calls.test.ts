@@ -3,6 +3,7 @@
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { systemClock } from '../../core/clock.ts'
+import type { Relay } from '../../destination/client/members/members.ts'
 import { CoordinatorTerms } from '../../destination/joined/coordinator-terms.ts'
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import type { LogRequest } from '../../destination/joined/node-log-calls.ts'
@@ -40,7 +41,7 @@ const report: PartitionReport = {
 /** Node 1001 coordinates in `term` of its own metadata; node 1002, which knows term 4, is asked. */
 async function fixture(
   t: TestContext,
-  how: { term?: number | undefined; key?: string; isOld?: boolean } = { term: 4 },
+  how: { term?: number | undefined; key?: string; isOld?: boolean; isCutOff?: boolean } = { term: 4 },
 ) {
   const requested: unknown[][] = []
   const noted =
@@ -91,14 +92,38 @@ async function fixture(
     topics: { __lockstep_state: [state], orders: [[1001], [1002], [1002], [1], partitionOn([1], { leader: -1 })] },
   })
   const term = () => ('term' in how ? how.term : 4)
+  const caller = forwarding(1001, how.key ?? 'key')
+  const send = t.mock.method(caller, 'send')
+  if (how.isCutOff) send.mock.mockImplementation(() => Promise.reject(new Error('Connect Timeout Error')))
+  const relay: Pick<Relay, 'send'> = {
+    async send(nodeId, { name, body }) {
+      if (nodeId !== 1002) throw new Error('it has left the group')
+      return await service.respond(name, body, 1001)
+    },
+  }
   const calls = new NodeCalls({
     nodeId: 1001,
     cluster: joinedView(() => image),
     term,
-    forwarding: forwarding(1001, how.key ?? 'key'),
+    forwarding: caller,
+    ...(how.isCutOff && { relay }),
   })
-  return { calls, asked: requested, requests }
+  return { calls, asked: requested, requests, send }
 }
+
+test('calls to a node that is cut off take the relay, until its reports arrive again', async t => {
+  const { calls, requests, send } = await fixture(t, { term: 4, isCutOff: true })
+  const engine = calls.engine(1002)
+  deepStrictEqual([await engine.stopFetching(mirror, 9), await engine.stopFetching(mirror, 9)], [[report], [report]])
+  strictEqual(send.mock.callCount(), 1)
+  await rejects(engine.reports(), /node 1002 .* is not responding/)
+  await rejects(calls.engine(1003).stopFetching(mirror, 9), /node 1003 .* is not responding/)
+
+  send.mock.restore()
+  await rejects(engine.reports(), /the disk is gone/)
+  await engine.stopFetching(mirror, 9)
+  deepStrictEqual(requests, ['reports', 'batch'])
+})
 
 test('who leads, and who is alive, is told by the metadata', async t => {
   const { calls } = await fixture(t)

@@ -3,9 +3,11 @@
  * passed on, with the term in which it coordinates. Made by the start of a joined node.
  */
 
+import { abortable } from '../../core/abort.ts'
 import { mapBounded } from '../../core/bounded-work.ts'
 import { fetchFailureOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { Relay } from '../../destination/client/members/members.ts'
 import type { FinishRequest, FinishResult } from '../../destination/client/stop/finish-calls.ts'
 import type { ClusterView } from '../../destination/cluster-view.ts'
 import { nodeCallBatches } from '../../destination/joined/node-call-batches.ts'
@@ -28,6 +30,8 @@ export interface NodeCallsOptions {
   /** In which this node coordinates; undefined = it does not. */
   readonly term: () => number | undefined
   readonly forwarding: Pick<Forwarding, 'vouch' | 'send'>
+  /** The second way to a node whose REST listener does not respond. Only in client mode. */
+  readonly relay?: Pick<Relay, 'send'>
 }
 
 /** No longer than requests of a deposed coordinator are waited for by the next. */
@@ -41,6 +45,8 @@ const client = { principal: { type: 'User', name: 'lockstep' }, host: '', logged
 export class NodeCalls implements ClusterNodes {
   readonly #options: NodeCallsOptions
   readonly #closed = new AbortController()
+  /** Why the last REST request to a node has failed. The periodic reports find out when it responds again. */
+  readonly #unreachable = new Map<number, NodeUnreachable>()
   readonly #batches = nodeCallBatches((nodeId, calls: readonly BatchedCall[]) => this.#sendBatch(nodeId, calls))
 
   constructor(options: NodeCallsOptions) {
@@ -121,13 +127,32 @@ export class NodeCalls implements ClusterNodes {
     name: N,
     requested: CallBodies[N]['asked'],
   ): Promise<CallResponse<N>> {
-    const { cluster, term, forwarding, nodeId: own } = this.#options
+    const { term, relay, nodeId: own } = this.#options
     const present = term()
     if (present === undefined) throw new NotLinkCoordinator(`node ${own} is not the link coordinator`)
+    const body = { term: present, ...requested }
+    // Reports are too frequent and too large for the relay.
+    if (!relay || name === 'reports') return await this.#post(nodeId, name, body)
+    let failure = this.#unreachable.get(nodeId)
+    try {
+      if (!failure) return await this.#post(nodeId, name, body)
+    } catch (error) {
+      if (!(error instanceof NodeUnreachable)) throw error
+      failure = error
+    }
+    try {
+      return (await abortable(relay.send(nodeId, { name, body }), this.#closed.signal)) as CallResponse<N>
+    } catch {
+      throw failure
+    }
+  }
+
+  async #post<N extends CallName>(nodeId: number, name: N, call: object): Promise<CallResponse<N>> {
+    const { cluster, forwarding } = this.#options
     const origin = cluster.restUrlOf(nodeId)
     if (!origin) throw new Error(`broker ${nodeId} is not a Lockstep node`)
     const url = nodeCallPath(name)
-    const body = JSON.stringify({ term: present, ...requested })
+    const body = JSON.stringify(call)
     const request = { method: 'POST', url, body }
     try {
       const response = await forwarding.send(`${origin}${url}`, {
@@ -139,10 +164,13 @@ export class NodeCalls implements ClusterNodes {
         body,
         signal: AbortSignal.any([this.#closed.signal, AbortSignal.timeout(TIMEOUT_MS)]),
       })
+      this.#unreachable.delete(nodeId)
       return (await response.json()) as CallResponse<N>
     } catch (error) {
       const reason = fetchFailureOf(error)
-      throw new NodeUnreachable(`node ${nodeId} (${origin}) is not responding: ${reason}`, { cause: error })
+      const failure = new NodeUnreachable(`node ${nodeId} (${origin}) is not responding: ${reason}`, { cause: error })
+      this.#unreachable.set(nodeId, failure)
+      throw failure
     }
   }
 }

@@ -79,9 +79,9 @@ async function openLinks({ settings, environment: { logger }, startup, client }:
   // The appender must outlive the membership, which drains it.
   startup.onStop('destination', () => closeDestination())
   startup.onStop('group of nodes', () => members.close())
-  const { membership, stateLog, statusLog } = members
+  const { membership, stateLog, statusLog, relay } = members
   const forwarding = new NodeForwarding({ nodeId, signatures: ofRequests, cluster: membership, clock })
-  const nodes = new NodeCalls({ nodeId, cluster: membership, term: () => stateLog.leadership.term, forwarding })
+  const nodes = new NodeCalls({ nodeId, cluster: membership, term: () => stateLog.leadership.term, forwarding, relay })
   const { principal, allowsIfNoAcl, appender } = mode
   const destination = await openClientDestination({
     ...shared,
@@ -115,6 +115,7 @@ async function openLinks({ settings, environment: { logger }, startup, client }:
   startup.onStop('retention', async () => retention.cancel())
   const { finishCalls } = destination
   const nodeCalls = new NodeCallService({ terms: membership, engine: engine.nodeService, finishCalls })
+  relay.serve(({ name, body }, from) => nodeCalls.respond(name, body, from))
   return { members, destination, engine, tunnels, forwarding, nodeCalls, sources }
 }
 

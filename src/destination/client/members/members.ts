@@ -58,12 +58,25 @@ export interface Store {
   refresh(): Promise<void>
 }
 
+export interface RelayedCall {
+  readonly name: string
+  readonly body: unknown
+}
+
+/** Calls between nodes that cannot reach each other. Calls and responses are JSON. */
+export interface Relay {
+  /** Only for the link coordinator. Rejects after a timeout, or when the node has left the group. */
+  send(nodeId: number, call: RelayedCall): Promise<unknown>
+  serve(respond: (call: RelayedCall, from: number) => Promise<unknown>): void
+}
+
 export interface Members {
   readonly membership: Membership
   readonly stateLog: StateLog & { readonly leadership: StateLeadership }
   readonly statusLog: StateLog
   /** Loaded when `openMembers` resolves. It can be written after `start`. */
   readonly store: Store
+  readonly relay: Relay
   /** Joins the group, and resolves when this node has its first lease. Rejects with the reason after a minute. */
   start(restUrl: string): Promise<void>
   /** Drains the writers, hands over the partitions and leaves the group. Call it after the engine has stopped. */

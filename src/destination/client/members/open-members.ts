@@ -1,6 +1,7 @@
 /** Assembles the group, the state topic and the status topic of a node in client mode. */
 import { NetworkTopicLog } from '../../internal-topics/network-topic-log.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
+import { CallRelay } from './call-relay.ts'
 import type { Environment } from './environment.ts'
 import { GroupMembership } from './group-membership.ts'
 import type { Members } from './members.ts'
@@ -61,6 +62,7 @@ export async function openMembers(options: MembersOptions): Promise<Members> {
     stateLog,
     statusLog,
     store,
+    relay: new CallRelay({ ...parts, store }),
     start: restUrl => membership.start(restUrl),
     close: () => {
       closing ??= close()
