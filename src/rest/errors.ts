@@ -103,7 +103,7 @@ export const restErrors = {
     message: (d: { nodeId: number; reason: string }) =>
       `the request to the link coordinator, node ${d.nodeId}, failed: ${d.reason}`,
     hint: () =>
-      'try again; another node takes over when the broker session of a stopped coordinator expires. ' +
+      'try again; another node takes over when the session of a stopped coordinator expires. ' +
       'If none does, check `lockstep node list`',
   },
   BODY_INVALID: {

@@ -14,6 +14,8 @@ import {
 } from './append/open-appender.ts'
 import type { ClientAppender, FillPolicy, WriterTopics } from './append/writer-ports.ts'
 import { ClusterCache } from './cache/cluster-cache.ts'
+import { controllerCheck } from './cache/controller-check.ts'
+import { StateBrokers } from './cache/state-brokers.ts'
 import { clientGroups } from './client-groups.ts'
 import { ClientFence } from './fence/client-fence.ts'
 import type { Members } from './members/members.ts'
@@ -83,6 +85,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const admin = new TopicAdmin(client, cache, fence)
   const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
   const groups = clientGroups({ client, mayWrite: coordinates, clock, random })
+  const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
+  const stateBrokers = new StateBrokers({ client, topics: cache.topics, coordinates, hasOtherNodes, clock })
   const openLog = logOpener(parts, appender, topics)
 
   const listeners = new Set<() => void>()
@@ -123,9 +127,10 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     openNodeLog: openLog,
     openLog,
     appender,
-    handOver: clientHandOver({ cache, appender, calls, fence }),
+    handOver: clientHandOver({ cache, appender, calls, fence, controllerFault: controllerCheck(client, clock) }),
     fence,
     staleReason: () => cache.staleReason(),
+    stateBlocker: () => stateBrokers.blocker(),
     previewMirror: mirror => previewMirror(parts, mirror),
     acls: () => fence.acls.intended(),
     hasLogin: user => cache.facts.scramUsers.has(user),
@@ -141,6 +146,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     async close() {
       for (const unsubscribe of subscriptions) unsubscribe()
       cache.close()
+      stateBrokers.close()
       calls.close()
       await appender.close()
     },

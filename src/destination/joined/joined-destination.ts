@@ -13,7 +13,6 @@ import type {
   DestinationAdapter,
   GroupCommit,
   GroupOffset,
-  Replication,
   Takeover,
 } from '../../link/ports/index.ts'
 import type { NewTopic } from '../../metadata/controller-port.ts'
@@ -35,7 +34,7 @@ import type { LogReclaim } from '../mirror-log.ts'
 import { producerHandOver } from '../producer-hand-over.ts'
 import type { KafkaLog, LockstepLog } from '../producer-logs.ts'
 import type { JoinedFence } from './joined-fence.ts'
-import { joinedReplication } from './joined-replication.ts'
+import { type JoinedReplication, joinedReplication } from './joined-replication.ts'
 import { joinedView } from './joined-view.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
 import { type NodeLogs, OtherNodeLog } from './other-node-log.ts'
@@ -59,7 +58,7 @@ export class JoinedDestination extends ClusterDestination implements Destination
   readonly fence: JoinedFence
   readonly handOver: DestinationAdapter['handOver']
   readonly takeover: Takeover
-  readonly replication: Replication
+  readonly replication: JoinedReplication
   readonly #options: JoinedDestinationOptions
   /** Topics that are created together are placed together, so that their leaders are spread over the nodes. */
   readonly #placements = new Batcher<MirrorPlacementWanted, Placement>(async topics => {
@@ -93,6 +92,10 @@ export class JoinedDestination extends ClusterDestination implements Destination
       },
     })
     this.replication = joinedReplication({ ...options, image: () => options.controller.image })
+  }
+
+  stateBlocker(): string | undefined {
+    return this.replication.stateBlocker()
   }
 
   staleReason(): string | undefined {

@@ -14,7 +14,9 @@ export interface JoinedReplicationOptions {
   readonly replicas: { lookup(topicId: Uuid, partition: number): LedPartition }
 }
 
-export function joinedReplication({ image, replicas }: JoinedReplicationOptions): Replication {
+export type JoinedReplication = Replication & { stateBlocker(): string | undefined }
+
+export function joinedReplication({ image, replicas }: JoinedReplicationOptions): JoinedReplication {
   const led = (topicId: Uuid | undefined, partition: number): LedPartition | undefined => {
     try {
       return topicId && replicas.lookup(topicId, partition)

@@ -24,6 +24,4 @@ export interface Replication {
   brokersEnd(topicId: Uuid, partition: number): number | undefined
   /** Why the high watermark of a partition that this node leads cannot advance, with the remedy. */
   commitBlocker(topicId: Uuid, partition: number): string | undefined
-  /** The same for the link state, if this node leads it. */
-  stateBlocker(): string | undefined
 }

@@ -24,7 +24,6 @@ async function mirroring(configs: Record<string, string> = {}) {
   const faults: { growth?: string | undefined } = {}
   const replication: Replication = {
     commitBlocker: () => brokers.blocker,
-    stateBlocker: () => brokers.stateBlocker,
     replicasOf: () => ({
       leader: brokers.leader,
       nodes: [101, 102],
@@ -45,6 +44,7 @@ async function mirroring(configs: Record<string, string> = {}) {
     return {
       ...destination,
       replication,
+      stateBlocker: () => brokers.stateBlocker,
       staleReason: () => brokers.stale,
       leads: () => brokers.leader?.id === 101,
       createPartitions: (...of) =>

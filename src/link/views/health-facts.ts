@@ -28,7 +28,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     activity: activityOf(record, runtime),
     partitions,
     staleReason: context.destination.staleReason?.(),
-    stateBlocker: context.destination.replication?.stateBlocker(),
+    stateBlocker: context.destination.stateBlocker?.(),
     isCoordinator: context.coordinates(),
     failure: record.state === 'FAILED' ? failureOf(record) : undefined,
     transition: isPending ? `the mirror is ${record.state}${waiting === null ? '' : `: ${waiting}`}` : undefined,

@@ -121,7 +121,7 @@ export function withHealth(context: ViewParts, linkName: string, row: AlterMirro
     return { ...row, health, ...(cutover && { warnings: [...(row.warnings ?? []), cutover] }) }
   }
   // A topic that is to be restored has no health yet.
-  const blocker = context.destination.replication?.stateBlocker()
+  const blocker = context.destination.stateBlocker?.()
   if (blocker === undefined) return row
   return { ...row, warnings: [...(row.warnings ?? []), `The action cannot be recorded: ${blocker}.`] }
 }

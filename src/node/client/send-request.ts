@@ -1,6 +1,19 @@
 /** Sends one admin request to the destination, for REST routes and `--check`. */
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { sendToAny, sendToController } from '../../destination/client/cache/admin-requests.ts'
 import type { BrokerConnection, CallableApi } from '../../network/broker-connection.ts'
+import { CreateTopicsApi } from '../../protocol/messages/19-create-topics.ts'
+import { DeleteTopicsApi } from '../../protocol/messages/20-delete-topics.ts'
+import { CreateAclsApi } from '../../protocol/messages/30-create-acls.ts'
+import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
+import { CreatePartitionsApi } from '../../protocol/messages/37-create-partitions.ts'
+import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
+
+const FORWARDED = new Set<number>(
+  [CreateTopicsApi, DeleteTopicsApi, CreateAclsApi, DeleteAclsApi, CreatePartitionsApi, IncrementalAlterConfigsApi].map(
+    ({ key }) => key,
+  ),
+)
 
 export interface Target {
   /** Default: any broker. */
@@ -16,12 +29,10 @@ export function send<Request, Response>(
   request: Request,
   { brokerId, versions }: Target = {},
 ): Promise<Response> {
-  const { pool, timeout } = client
-  return timeout.run(async signal => {
-    const sendTo = async (connection: BrokerConnection): Promise<Response> => {
-      const version = connection.versionFor(api.request.apiKey, versions)
-      return (await connection.send(api, request, { version, signal })).response
-    }
-    return brokerId === undefined ? pool.sendToAny(sendTo, signal) : sendTo(await pool.sharedTo(brokerId, signal))
-  })
+  const sendTo = async (connection: BrokerConnection, signal: AbortSignal): Promise<Response> => {
+    const version = connection.versionFor(api.request.apiKey, versions)
+    return (await connection.send(api, request, { version, signal })).response
+  }
+  if (brokerId === undefined) return (FORWARDED.has(api.request.apiKey) ? sendToController : sendToAny)(client, sendTo)
+  return client.timeout.run(async signal => sendTo(await client.pool.sharedTo(brokerId, signal), signal))
 }

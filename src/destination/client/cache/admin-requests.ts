@@ -2,9 +2,11 @@
 import { exactFilter } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Connection } from '../../../client/shared-requests.ts'
+import { SourceError } from '../../../core/source-error.ts'
 import type { AclBinding, DestinationAdmin } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
+import type { BrokerConnection } from '../../../network/broker-connection.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
 import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
@@ -24,8 +26,27 @@ const DELETE = 1
 
 const keyOf = ({ name }: { readonly name: string }): string => name
 
-export const sendToAny = <T>(client: KafkaClient, send: (to: Connection, signal: AbortSignal) => Promise<T>) =>
+export const sendToAny = <T>(client: KafkaClient, send: (to: BrokerConnection, signal: AbortSignal) => Promise<T>) =>
   client.timeout.run(signal => client.pool.sendToAny(to => send(to, signal), signal))
+
+export const NO_CONTROLLER =
+  "no response from the destination's controller, or from the broker that forwards requests to it. " +
+  'Topics, configs and ACLs cannot be changed until it responds'
+
+async function awaitController<T>(client: KafkaClient, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  try {
+    return await client.timeout.run(send)
+  } catch (cause) {
+    if (!(cause instanceof SourceError && cause.failure === 'timeout')) throw cause
+    throw new SourceError('timeout', `${NO_CONTROLLER} (${cause.message})`, { cause })
+  }
+}
+
+/** For a request that any broker accepts, and forwards to the controller. */
+export const sendToController = <T>(
+  client: KafkaClient,
+  send: (to: BrokerConnection, signal: AbortSignal) => Promise<T>,
+) => awaitController(client, signal => client.pool.sendToAny(to => send(to, signal), signal, 'controller'))
 
 /** A node that was frozen must not fence a topic that another node has released in the meantime. */
 const sendUnderLease = <T>(
@@ -33,21 +54,25 @@ const sendUnderLease = <T>(
   hasLease: () => boolean,
   send: (to: Connection, signal: AbortSignal) => Promise<T>,
 ): Promise<T> =>
-  sendToAny(client, (to, signal) => {
+  sendToController(client, (to, signal) => {
     if (!hasLease()) throw new Error('this node has no lease in the group of nodes at the moment')
     return send(to, signal)
   })
 
 /** KRaft brokers forward these requests. In a ZooKeeper cluster, every broker but the controller declines them. */
-async function sendToController(
+async function changeTopics(
   client: KafkaClient,
   send: (to: Connection, signal: AbortSignal) => Promise<readonly NamedResult[]>,
 ): Promise<readonly NamedResult[]> {
-  const results = await client.timeout.run(signal =>
-    client.pool.sendToFirstThatServes(async to => {
-      const served = await send(to, signal)
-      return served.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER) ? undefined : served
-    }, signal),
+  const results = await awaitController(client, signal =>
+    client.pool.sendToFirstThatServes(
+      async to => {
+        const served = await send(to, signal)
+        return served.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER) ? undefined : served
+      },
+      signal,
+      'controller',
+    ),
   )
   if (!results) throw new Error('the destination cluster has no active controller')
   return results
@@ -60,7 +85,7 @@ export function topicCreations(client: KafkaClient, validateOnly: boolean): Comm
       return { name, numPartitions, replicationFactor, assignments: [], configs: entries }
     })
     let withoutResponse = 0
-    const results = await sendToController(client, async (to, signal) => {
+    const results = await changeTopics(client, async (to, signal) => {
       withoutResponse++
       const { response } = await to.send(CreateTopicsApi, { topics, timeoutMs, validateOnly }, { signal })
       withoutResponse--
@@ -82,7 +107,7 @@ export function topicCreations(client: KafkaClient, validateOnly: boolean): Comm
 export const topicGrowths = (client: KafkaClient): Command<{ name: string; count: number }> =>
   batched<{ name: string; count: number }, NamedResult>(
     growths =>
-      sendToController(client, async (to, signal) => {
+      changeTopics(client, async (to, signal) => {
         const topics = growths.map(growth => ({ ...growth, assignments: null }))
         const request = { topics, timeoutMs, validateOnly: false }
         return (await to.send(CreatePartitionsApi, request, { signal })).response.results

@@ -16,6 +16,7 @@ export const transactionPermission = {
 
 /** A broker that hangs must not use up a lease. The next attempt can choose another one. */
 const FIND_TIMEOUT_MS = 3000
+const NO_RESPONSE = 'no response from a destination broker to FindCoordinator'
 
 export class CoordinatorConnection {
   readonly #environment: Environment
@@ -60,7 +61,7 @@ export class CoordinatorConnection {
     const { name, resource } = this.#permission
     const options = { keyType: resource === 'GROUP' ? 0 : 1, signal }
     const finding = client.pool.sendToAny(connection => findCoordinators(connection, [name], options), signal)
-    const found = (await within(finding, clock, FIND_TIMEOUT_MS, () => 'FindCoordinator timed out')).get(name)
+    const found = (await within(finding, clock, FIND_TIMEOUT_MS, () => NO_RESPONSE)).get(name)
     checkCode(`FindCoordinator for ${name}`, found?.errorCode, this.#permission)
     const brokerId = found?.nodeId ?? -1
     if (!client.pool.broker(brokerId)) await client.pool.metadata([], { signal })

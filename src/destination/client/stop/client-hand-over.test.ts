@@ -15,7 +15,7 @@ const finished: FinishedLog = { endOffset: 5, damage: undefined, uncomparedFrom:
 const unused = (): Promise<never> => Promise.reject(new Error('node 2 is not responding'))
 
 /** Node 2 owns the partition and is lost. Node 1 takes over after 3 s, and needs `finishMs`. */
-function afterCrash(finishMs: number) {
+function afterCrash(finishMs: number, error?: Error) {
   const clock = new ManualClock()
   const liveNodes = () => (clock.monotonicMs() - beganMs < 3000 ? [1, 2] : [1])
   const beganMs = clock.monotonicMs()
@@ -23,6 +23,7 @@ function afterCrash(finishMs: number) {
   const finish = async () => {
     counts.finish++
     await sleep(clock, finishMs)
+    if (error) throw error
     return finished
   }
   const membership = { nodeId: 1, leaseMs: 2000, liveNodes, ownerOf: () => liveNodes().at(-1) }
@@ -47,6 +48,11 @@ test('a stop reports what it waits for, and the work continues', async () => {
   deepEqual([await timed(calls.finish(request)), counts.finish], [[finished, 23], 1])
 })
 
+test('a stop names the error of an attempt, also while the next one is running', async () => {
+  const { calls, timed } = afterCrash(10_000, new Error('destination broker 3 cannot be reached'))
+  await rejects(timed(calls.finish(request)), /partition 0: .*destination broker 3 cannot be reached/)
+})
+
 test('a node that does not respond is waited for until it has left the group', async () => {
   const { calls, timed } = afterCrash(0)
   equal((await timed(calls.awaitSilentNodes()))[1], 3)
@@ -59,6 +65,7 @@ test('all fillers block a promote, and tombstones refuse a failover', async () =
     appender: { openForReading: unused, visibleFillers: async (_topicId, partition) => fillers[partition] },
     calls: { finish: unused, awaitSilentNodes: unused },
     fence: { release: unused },
+    controllerFault: async () => undefined,
   })
   equal(await handOver.refusal?.(ZERO_UUID), undefined)
   fillers[2] = { kind: 'tombstones', endOffset: 7 }

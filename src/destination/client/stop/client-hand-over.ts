@@ -16,6 +16,8 @@ export interface ClientHandOverOptions {
   readonly appender: Pick<ClientAppender, 'openForReading' | 'visibleFillers'>
   readonly calls: Pick<FinishCalls, 'finish' | 'awaitSilentNodes'>
   readonly fence: Pick<ClientFence, 'release'>
+  /** Why the controller, which alone can remove the fence, cannot do so now. */
+  readonly controllerFault: () => Promise<string | undefined>
 }
 
 const REMOVE_TOMBSTONES =
@@ -29,8 +31,10 @@ const fillerText = ({ kind, endOffset }: VisibleFillers): string =>
 export function clientHandOver(options: ClientHandOverOptions): HandOver & HandOverPreviews {
   return {
     async preview(topicId) {
-      const fillers = await fillersOf(options, topicId)
-      return { blockers: new Map(fillers.map(([partition, found]) => [partition, fillerText(found)])), warnings: [] }
+      const [fillers, fault] = await Promise.all([fillersOf(options, topicId), options.controllerFault()])
+      const blockers = new Map(fillers.map(([partition, found]) => [partition, fillerText(found)]))
+      if (fault !== undefined) for (const partition of partitionsOf(options, topicId)) blockers.set(partition, fault)
+      return { blockers, warnings: [] }
     },
     refusal: topicId => tombstonesOf(options, topicId).then(text => text && `${text}. ${REMOVE_TOMBSTONES}`),
     previewLogs: async (topicId, partitions) => ({ logs: await finalLogs(options, topicId, partitions), warnings: [] }),
@@ -73,12 +77,17 @@ const finalLogs = ({ appender }: ClientHandOverOptions, topicId: Uuid, partition
     return { partition, log: await appender.openForReading(topicId, partition), overlappingProducerIds: [], markers: 0 }
   })
 
+const partitionsOf = ({ cache }: ClientHandOverOptions, topicId: Uuid): number[] => [
+  ...Array(cache.requireTopic(topicId).partitions).keys(),
+]
+
 async function fillersOf(
-  { cache, appender }: ClientHandOverOptions,
+  options: ClientHandOverOptions,
   topicId: Uuid,
 ): Promise<(readonly [partition: number, VisibleFillers])[]> {
-  const partitions = [...Array(cache.requireTopic(topicId).partitions).keys()]
-  const found = await mapAll(partitions, partition => appender.visibleFillers(topicId, partition))
+  const found = await mapAll(partitionsOf(options, topicId), partition =>
+    options.appender.visibleFillers(topicId, partition),
+  )
   return found.flatMap((fillers, partition) => (fillers ? [[partition, fillers] as const] : []))
 }
 

@@ -40,6 +40,8 @@ export class FinishCalls {
   readonly #call: (nodeId: number, request: FinishRequest) => Promise<FinishResult>
   readonly #pause: () => Promise<void>
   readonly #running = new Map<string, Promise<FinishResult>>()
+  /** Why the last attempt failed. The next one can take as long to fail, and must not hide that. */
+  readonly #failures = new Map<string, string>()
   readonly #closing = new AbortController()
   readonly #rollCalls = new Batcher<undefined, undefined>(calls => this.#awaitResponses().then(() => calls))
 
@@ -67,9 +69,14 @@ export class FinishCalls {
   }
 
   async serve(requests: readonly FinishRequest[]): Promise<FinishResult[]> {
-    const late = Promise.withResolvers<FinishResult>()
-    const timer = this.#options.clock.after(RESPONSE_MS, () => late.resolve(unfinished(WAITING)))
-    const results = await Promise.all(requests.map(request => Promise.race([this.#run(request), late.promise])))
+    const late = Promise.withResolvers<void>()
+    const timer = this.#options.clock.after(RESPONSE_MS, late.resolve)
+    const resultOf = (request: FinishRequest): Promise<FinishResult> =>
+      Promise.race([
+        this.#run(request),
+        late.promise.then(() => unfinished(this.#failures.get(keyOf(request)) ?? WAITING)),
+      ])
+    const results = await Promise.all(requests.map(resultOf))
     timer.cancel()
     return results
   }
@@ -83,13 +90,23 @@ export class FinishCalls {
     this.#closing.abort(new Error('this node is stopping'))
   }
 
-  #run({ topicId, partition, startOffset, isCaughtUp }: FinishRequest): Promise<FinishResult> {
-    const key = `${topicId} ${partition}`
+  #run(request: FinishRequest): Promise<FinishResult> {
+    const { topicId, partition, startOffset, isCaughtUp } = request
+    const key = keyOf(request)
     const running =
       this.#running.get(key) ??
       this.#options.appender
         .finish(topicId, partition, { startOffset, isCaughtUp, signal: this.#closing.signal })
-        .then((log): FinishResult => ({ kind: 'finished', log }), unfinished)
+        .then(
+          (log): FinishResult => {
+            this.#failures.delete(key)
+            return { kind: 'finished', log }
+          },
+          error => {
+            this.#failures.set(key, `its node is retrying after this error: ${messageOf(error)}`)
+            return unfinished(error)
+          },
+        )
         .finally(() => this.#running.delete(key))
     this.#running.set(key, running)
     return running
@@ -107,4 +124,5 @@ export class FinishCalls {
   }
 }
 
+const keyOf = ({ topicId, partition }: FinishRequest): string => `${topicId} ${partition}`
 const unfinished = (error: unknown): FinishResult => ({ kind: 'unfinished', reason: messageOf(error) })

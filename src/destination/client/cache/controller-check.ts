@@ -1,0 +1,37 @@
+/**
+ * Finds out whether the destination's controller responds. Brokers keep serving their last metadata without it, so only
+ * a request that they forward can show that.
+ */
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Clock } from '../../../core/clock.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
+import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
+import { clientStateTopicName } from '../members/names.ts'
+import { within } from '../members/time-limit.ts'
+import { NO_CONTROLLER, sendToController } from './admin-requests.ts'
+
+const WAIT_MS = 5000
+/** A response counts for this long, so that the checks of many topics share a request. */
+const FRESH_MS = 2000
+
+/** The returned function resolves to why topics, configs and ACLs cannot be changed now, or to undefined. */
+export function controllerCheck(client: KafkaClient, clock: Clock): () => Promise<string | undefined> {
+  const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: clientStateTopicName, configs: [] }]
+  let respondedAtMs = Number.NEGATIVE_INFINITY
+  let inFlight: Promise<string | undefined> | undefined
+  const probe = async (): Promise<undefined> => {
+    const request = { resources, validateOnly: true }
+    await sendToController(client, (to, signal) => to.send(IncrementalAlterConfigsApi, request, { signal }))
+    respondedAtMs = clock.monotonicMs()
+  }
+  return async () => {
+    if (clock.monotonicMs() - respondedAtMs < FRESH_MS) return undefined
+    // Later calls get the same result at once, until the request has ended.
+    if (!inFlight) {
+      const probing = probe().finally(() => (inFlight = undefined))
+      inFlight = within(probing, clock, WAIT_MS, () => NO_CONTROLLER).catch(messageOf)
+    }
+    return await inFlight
+  }
+}
