@@ -32,7 +32,7 @@ const killBroker = (idIn: (site: Site) => Promise<number>) => async (site: Site)
 const BROKER_LOST = { breaks: 'destination', mayBlock: [], blocker: /broker \d\b|coordinator/i } as const
 
 export const CLIENT_CONDITIONS: readonly Condition[] = [
-  { name: 'broker-down', apply: killBroker(thirdBroker), ...BROKER_LOST },
+  { name: 'broker-down', apply: killBroker(thirdBroker), detectionMs: 10_000, ...BROKER_LOST },
   { name: 'group-coordinator-dying', apply: killBroker(groupCoordinator), interrupts: true, ...BROKER_LOST },
   { name: 'state-leader-dying', apply: killBroker(stateLeader), interrupts: true, ...BROKER_LOST },
   {
@@ -45,7 +45,7 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
     keepsMirroring: true,
     blocker: /controller/i,
   },
-  NODE_DOWN,
+  { ...NODE_DOWN, detectionMs: 10_000 },
   COORDINATOR_DYING,
   {
     ...COORDINATOR_DYING,
@@ -68,8 +68,8 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
       cut(coordinator, other)
       cut(other, coordinator)
     },
-    // The restarted node is no longer the link coordinator, and cannot forward requests to it.
-    mayBlock: ['promote', 'cutover', 'restart', 'drain'],
+    // A cutover needs the lag of both nodes. The restarted node cannot forward requests to the new link coordinator.
+    mayBlock: ['cutover', 'restart'],
     keepsMirroring: true,
     blocker: unreachable('node'),
   },
@@ -78,6 +78,7 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
     apply: ({ cut }, { coordinator }) => cut(coordinator, 'brokers'),
     breaks: 'node',
     disables: 'coordinator',
+    detectionMs: 10_000,
     mayBlock: [],
     blocker: unreachable('broker'),
   },

@@ -51,22 +51,12 @@ async function start(opened: Opened): Promise<Site> {
     ok(now[coordinator].link_coordinator, 'no node is the link coordinator')
     return { coordinator, other }
   }
-  const faults = faultsOf(clusters, nodes, [])
   return {
     ...clusters,
-    ...faults,
+    ...faultsOf(clusters, nodes, []),
     nodes,
     roles: () => eventually(roles, { intervalMs: 500 }),
     listedId: id => atStart[id].node_id,
-    // A node exits if it cannot reach the destination at its start. A service manager then starts it again.
-    heal: () =>
-      eventually(
-        async () => {
-          await faults.heal()
-          for (const { rest } of [first, second]) strictEqual((await rest.request('GET', '/readyz')).status, 200)
-        },
-        { intervalMs: 500 },
-      ),
     close: () => opened.close(),
   }
 }

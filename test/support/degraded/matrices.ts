@@ -14,7 +14,7 @@ export interface Matrix {
   readonly startSite: () => Promise<Site>
   readonly operations: Readonly<Record<OperationName, Operation>>
   readonly conditions: readonly Condition[]
-  /** True if a round that has passed leaves the site as it found it. */
+  /** True if a round leaves the site as it found it. */
   readonly reusesSite: boolean
 }
 

@@ -188,6 +188,7 @@ export const OPERATIONS = {
       await write(site.there, topic)
       // A node that does not become ready is judged by the reason that it gives.
       node.start().catch(() => {})
+      await eventually(() => node.rest.request('GET', '/readyz'), { intervalMs: 500 })
     },
     async assertEffect(cell) {
       const { status, body } = await cell.node.rest.request('GET', '/readyz')

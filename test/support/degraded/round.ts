@@ -5,11 +5,11 @@
  */
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
+import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { eventually } from '../eventually.ts'
 import { integerBelow } from '../scenarios/chance.ts'
-import { lockstep } from '../scenarios/command-line.ts'
 import type { Condition } from './conditions.ts'
 import type { Column, Matrix } from './matrices.ts'
 import {
@@ -28,6 +28,7 @@ import { assertTruthfulStatus } from './truthful-status.ts'
 
 /** Longer than a broker session, the lag time and a request timeout, so that a dry run can know the condition. */
 const DETECTION_MS = 20_000
+const REPEAT_MS = 5000
 /** A command that has not exited by then hangs. */
 const HANG_MS = (DEADLINE_SECONDS + 45) * 1000
 
@@ -64,7 +65,7 @@ export async function* runColumns(
       } finally {
         if (!hasPassed) onFailure(site, column)
       }
-      if (hasPassed && matrix.reusesSite) continue
+      if (matrix.reusesSite) continue
       await site.close()
       site = undefined
     }
@@ -187,17 +188,23 @@ class Round {
     ok(dryRun === undefined || namesBlocker(dryRun), 'the dry run does not name the blocker')
   }
 
-  /** A command without `--wait` may fail when the coordinator dies under it. The operator then repeats it. */
+  /** A command without `--wait` may fail when a process dies under it. The operator then repeats it for a while. */
   async #execute(run: Run, operation: Operation): Promise<{ hasSucceeded: boolean; output: string }> {
     if (!operation.command) return { hasSucceeded: true, output: '' }
     const text = operation.command(run.cell)
-    const result = await this.#command(run, text)
-    ok(!result.hangs, 'the command hangs')
-    const isInterrupted = this.#conditions.some(({ interrupts, blocker }) => interrupts && blocker.test(result.output))
-    if (result.hasSucceeded || operation.waits || !isInterrupted) return result
-    await delay(DETECTION_MS)
-    const repeated = await this.#command(run, text)
-    return { ...repeated, hasSucceeded: repeated.hasSucceeded || /already/.test(repeated.output) }
+    const isInterrupted = (output: string): boolean =>
+      !operation.refusal?.test(output) &&
+      this.#conditions.some(({ interrupts, blocker }) => interrupts && blocker.test(output))
+    let result = await this.#command(run, text)
+    const untilMs = performance.now() + DETECTION_MS
+    for (;;) {
+      ok(!result.hangs, 'the command hangs')
+      if (result.hasSucceeded || operation.waits || !isInterrupted(result.output) || performance.now() > untilMs)
+        return result
+      await delay(REPEAT_MS)
+      result = await this.#command(run, text)
+      if (/already/.test(result.output)) return { ...result, hasSucceeded: true }
+    }
   }
 
   async #checkStatus(run: Run): Promise<void> {
@@ -226,7 +233,6 @@ class Round {
 
   /** What an operator finds when an operation does not get on. */
   async #reasonOf({ name, cell: { node, topic } }: Run): Promise<string> {
-    if (node.pid === undefined) return node.output.slice(-1000)
     const clusterPath = `/kafka/v3/clusters/${node.clusterId}`
     const read = (path: string) =>
       node.rest.request('GET', path).then(({ body }) => JSON.stringify(body, onlyReasons), messageOf)
@@ -237,11 +243,12 @@ class Round {
   }
 
   async #command(run: Run, text: string): Promise<{ hasSucceeded: boolean; hangs: boolean; output: string }> {
-    const startedMs = performance.now()
-    const { status, stdout, stderr } = await lockstep(run.cell.node, text.split(' '))
-    const output = `${stdout}${stderr}`.replace(/ {2,}/g, '  ')
-    this.#note(run, `$ lockstep ${text}\n${output}exit ${status}`)
-    return { hasSucceeded: status === 0, hangs: performance.now() - startedMs > HANG_MS, output }
+    // In this process, because starting twenty others takes most of a round's CPU time.
+    const running = lockstepAt(run.cell.node.rest.origin, text.split(' '))
+    const result = await Promise.race([running, delay(HANG_MS, undefined, { ref: false })])
+    const output = `${result?.out ?? ''}${result?.err ?? ''}`.replace(/ {2,}/g, '  ')
+    this.#note(run, `$ lockstep ${text}\n${output}exit ${result?.code}`)
+    return { hasSucceeded: result?.code === 0, hangs: result === undefined, output }
   }
 
   #note(run: Run, text: string): void {
