@@ -5,20 +5,20 @@ import { type Clock, sleep } from '../../../core/clock.ts'
 const BURST_MS = 100
 
 export class BrokerPace {
+  readonly perSecond: number
   readonly #clock: Clock
-  readonly #perSecond: number
   readonly #freeAtMs = new Map<number, number>()
 
   constructor(clock: Clock, perSecond: number) {
     this.#clock = clock
-    this.#perSecond = perSecond
+    this.perSecond = perSecond
   }
 
   /** Waits for the turn of `count` offsets. Rejects if `signal` aborts. */
   async take(brokerId: number, count: number, signal: AbortSignal | undefined): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     const startMs = Math.max(nowMs - BURST_MS, this.#freeAtMs.get(brokerId) ?? Number.NEGATIVE_INFINITY)
-    const costMs = (1000 * count) / this.#perSecond
+    const costMs = (1000 * count) / this.perSecond
     this.#freeAtMs.set(brokerId, startMs + costMs)
     if (startMs > nowMs) await sleep(this.#clock, startMs - nowMs, signal)
     if (signal?.aborted) this.#freeAtMs.set(brokerId, (this.#freeAtMs.get(brokerId) ?? 0) - costMs)

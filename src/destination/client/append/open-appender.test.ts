@@ -219,7 +219,7 @@ test('a start offset is reached at the configured rate, and another node continu
   const first = fixture.assign(fixture.addNode({ fillOffsetsPerSecond: 100_000 }))
   await fixture.clock.advance(5000)
   assert.equal(first.logs[0]?.state().fillingTo, 3_145_729)
-  assert.equal(log.logEnd, 1_048_576)
+  assert.equal(log.logEnd, 600_000)
   fixture.kill(first)
   const second = fixture.addNode()
   const fillers = () => fixture.result(second.appender.visibleFillers(TOPIC_ID, 0))

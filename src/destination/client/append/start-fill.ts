@@ -8,7 +8,7 @@ import type { BatchWrite } from '../records/plan-writes.ts'
 import type { BrokerPace } from './broker-pace.ts'
 import type { LogCursor } from './log-cursor.ts'
 
-/** The offsets that are filled per turn of the pace. */
+/** The offsets that are filled per turn of the pace, unless that takes it more than a second. */
 const ROUND_OFFSETS = 16 * FILLER_RECORDS_MAX
 /** Fillers are deleted whenever there are this many, which take about 70 MB. */
 const UNDELETED_MAX = 128 * ROUND_OFFSETS
@@ -36,7 +36,7 @@ export class StartFill {
     { offset, batchBytesMax, signal }: { offset: number; batchBytesMax: number; signal: AbortSignal | undefined },
   ): Promise<void> {
     while (cursor.end < offset) {
-      const to = Math.min(offset, cursor.end + ROUND_OFFSETS)
+      const to = Math.min(offset, cursor.end + Math.min(ROUND_OFFSETS, this.#pace.perSecond))
       await this.#pace.take(cursor.leader, to - cursor.end, signal)
       await cursor.produce(this.#batches(cursor.end, to, batchBytesMax), { isFiller: true, signal })
       // The last batch stays, because a new replica rebuilds the producer's state from it.
