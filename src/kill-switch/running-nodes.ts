@@ -1,5 +1,6 @@
 /** The kill switch's precondition: no Lockstep node is running. A running node would restore the write fence. */
 import { messageOf } from '../core/errors.ts'
+import { clientStateTopicName } from '../destination/client/members/names.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
 import { SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
@@ -14,12 +15,22 @@ export async function topicsWithoutRunningNodes(cluster: HostCluster, named: rea
   await cluster.topics([])
   return await cluster.retrying(async () => {
     const topics = await cluster.topics()
+    refuseClientMode(topics.map(({ name }) => name))
     const { brokerIds } = cluster
     await Promise.all(brokerIds.map(id => requireKafkaBroker(cluster, id)))
     for (const topic of topics)
       if (topic.name === stateTopicName || named.includes(topic.name)) requireNoHiddenReplica(topic, brokerIds)
     return topics
   })
+}
+
+/** The brokers do not show whether a node in client mode is running, and its mirrors have another fence. */
+export function refuseClientMode(topicNames: readonly string[]): void {
+  if (topicNames.includes(clientStateTopicName) && !topicNames.includes(stateTopicName))
+    throw new Error(
+      'the kill switch is for joined mode, and this cluster is a destination in client mode. ' +
+        'Start a node with the same secret key, and use `lockstep mirror failover`.',
+    )
 }
 
 /** Clients cannot see broker registrations. But only a Lockstep node has a logger "link"; Kafka uses class names. */

@@ -8,7 +8,7 @@ import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
 import { call } from '../api/api-client.ts'
 import { mirrorActionPath } from '../api/paths.ts'
-import { links } from '../live/cluster-state.ts'
+import { clientGuarantee, links } from '../live/cluster-state.ts'
 import { Button } from '../parts/button.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { Failure, Nothing, Notice } from '../parts/notice.tsx'
@@ -69,6 +69,7 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
       )}
       {(facts?.options ?? [])
         .filter(flag => flag !== 'together' || topics.length > 1)
+        .filter(flag => flag !== 'acceptFillers' || clientGuarantee.value !== undefined)
         .map(flag => (
           <label key={flag} class="check">
             <input

@@ -4,7 +4,7 @@ import { useMemo } from 'preact/hooks'
 import { CreateMirrors } from '../actions/create-mirrors.tsx'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { RestoreTopics } from '../actions/restore-topics.tsx'
-import { links } from '../live/cluster-state.ts'
+import { clientGuarantee, links } from '../live/cluster-state.ts'
 import { type MirrorRow, mirrorRows } from '../live/mirror-rows.ts'
 import { linkHref, mirrorHref, TROUBLED } from '../live/problems.ts'
 import { Button } from '../parts/button.tsx'
@@ -74,7 +74,7 @@ export function LinkMirrors({ link, status }: { readonly link: string; readonly 
           {countedOf(shown.length, rows.size, 'mirror')}
         </span>
         <span class="tools-end actions">
-          {isTwoWay ? <Button onClick={() => (isRestoring.value = true)}>Restore topics</Button> : null}
+          {isTwoWay ? <RestoreButton onClick={() => (isRestoring.value = true)} /> : null}
           <Button tone="primary" onClick={() => (isCreating.value = true)}>
             New mirrors
           </Button>
@@ -131,5 +131,12 @@ function StatusChoice({ link, status, rows }: ChoiceProps) {
         </option>
       ))}
     </select>
+  )
+}
+
+function RestoreButton({ onClick }: { readonly onClick: () => void }) {
+  const hint = 'Client mode cannot truncate a topic. Delete the outdated topic, and create a mirror in its place.'
+  return (
+    <Button {...(clientGuarantee.value === undefined ? { onClick } : { disabled: true, hint })}>Restore topics</Button>
   )
 }

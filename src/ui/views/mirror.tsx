@@ -172,7 +172,7 @@ function Refusals({ refused }: { readonly refused: NonNullable<MirrorData['refus
   if (!first) return null
   return (
     <p class="muted">
-      Not possible: {refused.map(({ action }) => textOf(action).label).join(', ')}, because {first.reason}.
+      Not possible: {refused.map(({ action }) => `"${textOf(action).label}"`).join(' and ')}, because {first.reason}.
     </p>
   )
 }

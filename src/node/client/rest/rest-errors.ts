@@ -17,6 +17,7 @@ export async function forRest<T>(request: Promise<T>): Promise<T> {
 
 /** The destination authorizes the node, and not the REST user, so the message says whose permission is missing. */
 export function refusal(errorCode: number, message: string | null): Error {
+  if (errorCode === ErrorCode.SECURITY_DISABLED) return kafkaRefusal(errorCode, 'The destination has no authorizer.')
   const text = message || errorName(errorCode)
   return kafkaRefusal(errorCode, isRefusal(errorCode) ? `the destination does not authorize this node: ${text}` : text)
 }
