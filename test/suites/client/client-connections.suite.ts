@@ -1,7 +1,8 @@
 /** How a node in client mode reaches its destination, a standalone node: authentication, and waiting at the start. */
 import { doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { once } from 'node:events'
-import { connect, createServer } from 'node:net'
+import { createServer as createHttpServer } from 'node:http'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { after, before, test } from 'node:test'
 import { useMadeUpAwsEnvironment } from '../../../src/client/security/aws/fakes/iam-verifier.ts'
@@ -149,6 +150,20 @@ test('OAUTHBEARER works, and the node waits while the token endpoint is down', a
   t.after(() => relay.close())
   await once(relay.listen(unusedPort, '127.0.0.1'), 'listening')
   await assertWorks(starting)
+})
+
+test('the token is requested through a proxy', async t => {
+  const targets: (string | undefined)[] = []
+  const proxy = createHttpServer(async (request, response) => {
+    targets.push(request.url)
+    response.end(JSON.stringify({ access_token: await issuer.token(ADMIN.user) }))
+  })
+  t.after(() => proxy.close())
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+  const env = { CLIENT_SECRET: 'client-s3cret', NODE_USE_ENV_PROXY: '1', http_proxy: url, no_proxy: 'example.org' }
+  await assertWorks(start(oauth(issuer.tokenUrl), { env }))
+  ok(targets.includes(issuer.tokenUrl))
 })
 
 test('the node waits for a destination that is down, and says why', async () => {
