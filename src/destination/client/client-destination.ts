@@ -16,6 +16,7 @@ import type { ClientAppender, FillPolicy, WriterTopics } from './append/writer-p
 import { ClusterCache } from './cache/cluster-cache.ts'
 import { controllerCheck } from './cache/controller-check.ts'
 import { StateBrokers } from './cache/state-brokers.ts'
+import { ChangesInFlight, type SendChange } from './changes-in-flight.ts'
 import { clientGroups } from './client-groups.ts'
 import { ClientFence } from './fence/client-fence.ts'
 import type { Members } from './members/members.ts'
@@ -67,11 +68,16 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const { membership, store } = members
   const { clusterId } = await client.pool.metadata([])
   const likelyPrincipals = await likelyPrincipalsOf(client)
-  const hasLease = (): boolean => membership.hasLease()
+  const changes = new ChangesInFlight(clock)
+  // A node that was frozen must not fence a topic that another node has released in the meantime.
+  const underLease: SendChange = send => {
+    if (!membership.hasLease()) throw new Error('this node has no lease in the group of nodes at the moment')
+    return changes.track(send)
+  }
   const cache = await ClusterCache.open({
     client,
     store,
-    hasLease,
+    underLease,
     referenceTopic: clientStateTopicName,
     clock,
     logger,
@@ -84,7 +90,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const calls = new FinishCalls({ appender, membership, send: options.finishAt, clock })
   const admin = new TopicAdmin(client, cache, fence)
   const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
-  const groups = clientGroups({ client, mayWrite: coordinates, clock, random })
+  const groups = clientGroups({ client, mayWrite: coordinates, track: changes.track, clock, random })
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
   const stateBrokers = new StateBrokers({ client, topics: cache.topics, coordinates, hasOtherNodes, clock })
   const openLog = logOpener(parts, appender, topics)
@@ -93,7 +99,11 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const onTopicsChanged = (): void => {
     for (const listener of listeners) listener()
   }
-  const subscriptions = [membership.onChanged(onTopicsChanged), membership.onDrain(() => appender.drain())]
+  const subscriptions = [
+    membership.onChanged(onTopicsChanged),
+    membership.onDrain(() => appender.drain()),
+    membership.onDrain(() => changes.drain()),
+  ]
   cache.start({
     onTopicsChanged,
     onDisturbed: topicIds => fence.disturbed(topicIds),

@@ -6,11 +6,13 @@ import type { DestinationAdapter, DestinationGroups } from '../../link/ports/ind
 import { listGroupIds } from '../groups/group-listing.ts'
 import { GroupRequests } from '../groups/group-requests.ts'
 import { brokersOffsetRetention } from '../groups/offset-retention.ts'
+import type { SendChange } from './changes-in-flight.ts'
 
 export interface ClientGroupsOptions {
   readonly client: KafkaClient
   /** False unless this node is the link coordinator. */
   readonly mayWrite: () => boolean
+  readonly track: SendChange
   readonly clock: Clock
   readonly random: Random
 }

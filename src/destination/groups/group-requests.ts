@@ -27,6 +27,8 @@ interface GroupRequestsOptions extends GroupCoordinatorsOptions {
   readonly brokers: Connections & ConnectionOpener
   /** Checked right before every write, because a deposed link coordinator must not write. */
   readonly mayWrite: () => boolean
+  /** Runs each write. */
+  readonly track?: <T>(send: () => Promise<T>) => Promise<T>
 }
 
 /** These versions identify topics by name. */
@@ -88,7 +90,7 @@ export class GroupRequests {
     return this.#coordinators.send(groupId, brokerId =>
       this.#lanes.run(brokerId, connection => {
         if (!this.#options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
-        return send(connection)
+        return this.#options.track?.(() => send(connection)) ?? send(connection)
       }),
     )
   }

@@ -1,4 +1,5 @@
 /** The destination's ACLs. */
+
 import { describeAcls } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { SourceError } from '../../../core/source-error.ts'
@@ -7,6 +8,7 @@ import { AclPattern, aclKey, WILDCARD } from '../../../metadata/acl.ts'
 import { AclResource } from '../../../metadata/authorizer.ts'
 import { refusals } from '../../cluster-acls.ts'
 import type { Command } from '../../controller-batches.ts'
+import type { SendChange } from '../changes-in-flight.ts'
 import { aclCreations, aclDeletions } from './admin-requests.ts'
 import type { Propagation } from './propagation.ts'
 
@@ -29,11 +31,11 @@ export class AclCache {
   /** Grows when a change of this node begins and when it ends, so it is odd during one. */
   #version = 0
 
-  constructor(client: KafkaClient, propagation: Propagation, hasLease: () => boolean) {
+  constructor(client: KafkaClient, propagation: Propagation, underLease: SendChange) {
     this.#client = client
     this.#propagation = propagation
-    this.#create = aclCreations(client, hasLease)
-    this.#delete = aclDeletions(client, hasLease)
+    this.#create = aclCreations(client, underLease)
+    this.#delete = aclDeletions(client, underLease)
   }
 
   get access(): 'readable' | 'no-authorizer' | 'not-authorized' {

@@ -1,4 +1,5 @@
 /** Changes of topics, configs and ACLs through the client port. Concurrent calls share a request. */
+
 import { exactFilter } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Connection } from '../../../client/shared-requests.ts'
@@ -14,6 +15,7 @@ import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
 import { CreatePartitionsApi } from '../../../protocol/messages/37-create-partitions.ts'
 import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import { batched, type Command } from '../../controller-batches.ts'
+import type { SendChange } from '../changes-in-flight.ts'
 
 export type TopicRequest = Parameters<DestinationAdmin['createTopic']>[0]
 export type ConfigChanges = ReadonlyMap<string, string | null>
@@ -48,15 +50,13 @@ export const sendToController = <T>(
   send: (to: BrokerConnection, signal: AbortSignal) => Promise<T>,
 ) => awaitController(client, signal => client.pool.sendToAny(to => send(to, signal), signal, 'controller'))
 
-/** A node that was frozen must not fence a topic that another node has released in the meantime. */
 const sendUnderLease = <T>(
   client: KafkaClient,
-  hasLease: () => boolean,
+  underLease: SendChange,
   send: (to: Connection, signal: AbortSignal) => Promise<T>,
 ): Promise<T> =>
   sendToController(client, (to, signal) => {
-    if (!hasLease()) throw new Error('this node has no lease in the group of nodes at the moment')
-    return send(to, signal)
+    return underLease(() => send(to, signal))
   })
 
 /** KRaft brokers forward these requests. In a ZooKeeper cluster, every broker but the controller declines them. */
@@ -118,7 +118,7 @@ export const topicGrowths = (client: KafkaClient): Command<{ name: string; count
 /** Alterations take effect in the order of their calls. */
 export const configAlterations = (
   client: KafkaClient,
-  hasLease: () => boolean,
+  underLease: SendChange,
 ): Command<{ name: string; changes: ConfigChanges }> =>
   batched<{ name: string; changes: ConfigChanges }, NamedResult>(
     async alterations => {
@@ -127,7 +127,7 @@ export const configAlterations = (
         resourceName,
         configs: [...changes].map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET })),
       }))
-      const { response } = await sendUnderLease(client, hasLease, (to, signal) =>
+      const { response } = await sendUnderLease(client, underLease, (to, signal) =>
         to.send(IncrementalAlterConfigsApi, { resources, validateOnly: false }, { signal }),
       )
       return response.responses.map(result => ({ ...result, name: result.resourceName }))
@@ -135,19 +135,19 @@ export const configAlterations = (
     { keyOf, sizeOf: ({ changes }) => changes.size },
   )
 
-export const aclCreations = (client: KafkaClient, hasLease: () => boolean): Command<AclBinding> =>
+export const aclCreations = (client: KafkaClient, underLease: SendChange): Command<AclBinding> =>
   batched<AclBinding, ApiError>(async acls => {
     const creations = acls.map(acl => ({ ...acl, resourcePatternType: acl.patternType }))
-    const { response } = await sendUnderLease(client, hasLease, (to, signal) =>
+    const { response } = await sendUnderLease(client, underLease, (to, signal) =>
       to.send(CreateAclsApi, { creations }, { signal }),
     )
     return response.results
   })
 
-export const aclDeletions = (client: KafkaClient, hasLease: () => boolean): Command<AclBinding> =>
+export const aclDeletions = (client: KafkaClient, underLease: SendChange): Command<AclBinding> =>
   batched<AclBinding, ApiError>(async acls => {
     const filters = acls.map(exactFilter)
-    const { response } = await sendUnderLease(client, hasLease, (to, signal) =>
+    const { response } = await sendUnderLease(client, underLease, (to, signal) =>
       to.send(DeleteAclsApi, { filters }, { signal }),
     )
     return response.filterResults.map(

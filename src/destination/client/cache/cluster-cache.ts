@@ -1,10 +1,12 @@
 /** The destination's topics, configs and ACLs in memory. It polls the cluster, and shows this node's changes at once. */
+
 import type { Timer } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Logger } from '../../../core/logger.ts'
 import { scanPeriodMs } from '../../../core/scan-period.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import type { DestinationTopic, DestinationTopicConfig } from '../../../link/ports/index.ts'
+import type { SendChange } from '../changes-in-flight.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
 import { AclCache } from './acl-cache.ts'
@@ -15,7 +17,7 @@ import { TopicCache } from './topic-cache.ts'
 
 export interface ClusterCacheOptions extends ClusterFactsOptions {
   readonly store: Store
-  readonly hasLease: () => boolean
+  readonly underLease: SendChange
   readonly logger: Logger
 }
 
@@ -46,7 +48,7 @@ export class ClusterCache {
   #timer: Timer | undefined
 
   private constructor(options: ClusterCacheOptions, facts: ClusterFacts) {
-    const { client, store, clock, hasLease } = options
+    const { client, store, clock, underLease } = options
     const propagation = new Propagation(client, clock)
     this.#options = options
     this.#facts = facts
@@ -54,8 +56,8 @@ export class ClusterCache {
     this.#polledAtMs = clock.monotonicMs()
     this.#remembered = new StoredValues(store, 'topic/')
     this.topics = new TopicCache({ client, propagation, onChanged: () => this.#listener?.onTopicsChanged() })
-    this.configs = new ConfigCache(client, propagation, hasLease)
-    this.acls = new AclCache(client, propagation, hasLease)
+    this.configs = new ConfigCache(client, propagation, underLease)
+    this.acls = new AclCache(client, propagation, underLease)
   }
 
   /** Resolves after the first poll. */

@@ -1,4 +1,5 @@
 /** The config overrides of the destination's topics. A poll describes the new topics and a slice of the others. */
+
 import { checked } from '../../../client/broker-error.ts'
 import { describeConfigs } from '../../../client/cluster-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -10,6 +11,7 @@ import type { DestinationTopic } from '../../../link/ports/index.ts'
 import { ConfigSource } from '../../../metadata/config-resolution.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { requireSuccess } from '../../controller-batches.ts'
+import type { SendChange } from '../changes-in-flight.ts'
 import { type ConfigChanges, configAlterations, sendToAny } from './admin-requests.ts'
 import type { Propagation } from './propagation.ts'
 
@@ -31,10 +33,10 @@ export class ConfigCache {
     itemsMax: TOPICS_PER_REQUEST,
   })
 
-  constructor(client: KafkaClient, propagation: Propagation, hasLease: () => boolean) {
+  constructor(client: KafkaClient, propagation: Propagation, underLease: SendChange) {
     this.#client = client
     this.#propagation = propagation
-    this.#alter = configAlterations(client, hasLease)
+    this.#alter = configAlterations(client, underLease)
     this.#describeAt = perBroker(client.connections, {
       keyOf: ({ name }) => name,
       async send(connection, items) {

@@ -145,6 +145,8 @@ export class GroupMembership implements Membership {
     this.#closing.abort()
     this.#update()
     if (!this.#roster) return
+    // The link coordinator also commits offsets while its lease is suspended.
+    this.#needsDrain = true
     await this.#drain()
     const recorded = recordDeparture(store, this.#node)
     await within(recorded, clock, DRAIN_TIMEOUT * this.leaseMs, () => 'timed out').catch(error =>
@@ -172,7 +174,7 @@ export class GroupMembership implements Membership {
     const results = await within(draining, clock, DRAIN_TIMEOUT * this.leaseMs, () => 'timed out').catch(() => [false])
     this.#needsDrain = false
     if (results.every(isDrained => isDrained)) return
-    logger.warn('this node gives up its lease while requests to mirror partitions are in flight')
+    logger.warn('this node gives up its lease while requests to the destination are in flight')
     this.#incarnation = randomUuid()
   }
 

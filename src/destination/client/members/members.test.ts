@@ -246,18 +246,20 @@ test("a new coordinator's append is rejected if it had not replayed its predeces
   ok(second.membership.tenureOf(topicId, 0)?.isClean)
 })
 
-test('only the first coordinator of a cluster need not wait for late requests', async t => {
-  const { bench, first, second } = await twoNodes(t)
-  await bench.settled(first.stateLog.append([record('a')]))
-  equal(first.stateLog.leadership.lateRequestsMs, 0)
-  const { term = -1 } = first.stateLog.leadership
-  equal(second.membership.refusal({ nodeId: 1, term }), undefined)
-  await bench.settled(first.close())
-  await bench.until(() => second.stateLog.leadership.term !== undefined && second.membership.hasLease())
-  await bench.settled(second.stateLog.append([record('b')]))
-  equal(second.stateLog.leadership.lateRequestsMs, 10_000)
-  match(second.membership.refusal({ nodeId: 1, term }) ?? '', /of node 1 has ended/)
-})
+for (const isDrained of [true, false])
+  test(`a coordinator waits for late requests unless its predecessor has drained: ${isDrained}`, async t => {
+    const { bench, first, second } = await twoNodes(t)
+    await bench.settled(first.stateLog.append([record('a')]))
+    equal(first.stateLog.leadership.lateRequestsMs, 0)
+    const { term = -1 } = first.stateLog.leadership
+    equal(second.membership.refusal({ nodeId: 1, term }), undefined)
+    first.membership.onDrain(async () => isDrained)
+    await bench.settled(first.close())
+    await bench.until(() => second.stateLog.leadership.term !== undefined && second.membership.hasLease())
+    await bench.settled(second.stateLog.append([record('b')]))
+    equal(second.stateLog.leadership.lateRequestsMs, isDrained ? 0 : 10_000)
+    match(second.membership.refusal({ nodeId: 1, term }) ?? '', /of node 1 has ended/)
+  })
 
 test('any node writes the store, which the engine does not see', async t => {
   const { bench, first, second } = await twoNodes(t)

@@ -15,7 +15,7 @@ export interface Tenure {
 
 /**
  * Called when the lease is given up, before a rebalance and when the node stops. Resolves to true when every request
- * to a mirror partition has had its response. Resolves to false if such a request may still take effect.
+ * that changes the cluster has had its response. Resolves to false if such a request may still take effect.
  */
 export type Drain = () => Promise<boolean>
 

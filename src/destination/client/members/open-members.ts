@@ -24,8 +24,17 @@ export interface MembersOptions extends Environment {
 const SESSION_TIMEOUT_MS = 10_000
 const HOUR_MS = 60 * 60 * 1000
 const sizeLimit = { 'max.message.bytes': String(8 * 1024 * 1024) }
-/** Only closed segments are compacted, so a small log must roll by time. */
-const compacted = { cleanupPolicy: 'compact', configs: { ...sizeLimit, 'segment.ms': String(24 * HOUR_MS) } } as const
+/**
+ * Only closed segments are compacted, and a starting node replays the rest. A node that is cut off for longer than
+ * `delete.retention.ms` would miss deletions.
+ */
+const compaction = {
+  'segment.ms': String(24 * HOUR_MS),
+  'segment.bytes': String(64 * 1024 * 1024),
+  'min.compaction.lag.ms': '0',
+  'delete.retention.ms': String(7 * 24 * HOUR_MS),
+}
+const compacted = { cleanupPolicy: 'compact', configs: { ...sizeLimit, ...compaction } } as const
 const shortLived = {
   cleanupPolicy: 'delete',
   configs: { ...sizeLimit, 'retention.ms': String(HOUR_MS), 'segment.ms': String(HOUR_MS) },

@@ -19,6 +19,7 @@ import { Listeners } from './listeners.ts'
 import type { Members, Store } from './members.ts'
 import type { NodeGroup } from './node-group.ts'
 import type { RemoteTopic } from './remote-topic.ts'
+import { rosterIn } from './roster.ts'
 import { isStoreRecord, type StateReplica, storeRecord } from './state-replica.ts'
 import type { StateWriter } from './state-writer.ts'
 
@@ -37,7 +38,7 @@ interface Put {
 }
 
 /** How long a request from a deposed link coordinator can still be in flight. */
-const LATE_REQUESTS_MS = 10_000
+export const LATE_REQUESTS_MS = 10_000
 const PROPOSALS_PER_BATCH = 200
 /** A node that takes over proposes records for all its new partitions at once. */
 const PROPOSALS_IN_FLIGHT_MAX = 50_000
@@ -58,8 +59,6 @@ export class SharedState {
   })
   #onProposal: ((proposal: StateProposal) => Promise<void>) | undefined
   #seen = ''
-  /** The term in which this node wrote the engine's first record. It has no predecessor to wait for. */
-  #firstTerm: number | undefined
 
   constructor(options: SharedStateOptions) {
     const { group, replica, inbox, client } = options
@@ -112,7 +111,6 @@ export class SharedState {
   #leadership(): StateLeadership {
     const { group, replica } = this.#options
     const vacancy = () => this.#vacancy()
-    const isFirst = () => this.#firstTerm !== undefined && this.#firstTerm === group.mandate?.term
     return {
       get term() {
         return group.mandate?.term
@@ -124,7 +122,9 @@ export class SharedState {
         return replica.readError
       },
       get lateRequestsMs() {
-        return isFirst() ? 0 : LATE_REQUESTS_MS
+        // In a clean roster, every earlier coordinator has had the responses to its requests.
+        const roster = rosterIn(replica)
+        return roster?.isClean && roster.assignmentId === group.assignment?.id ? 0 : LATE_REQUESTS_MS
       },
       get position() {
         return replica.position
@@ -153,11 +153,9 @@ export class SharedState {
   }
 
   async #append(records: readonly StateRecord[]): Promise<void> {
-    const { group, replica, writer } = this.#options
+    const { replica, writer } = this.#options
     const { engineOffset } = replica
-    const term = group.mandate?.term
     if (!(await writer.write(records, () => replica.engineOffset === engineOffset))) throw conflict()
-    if (engineOffset < 0) this.#firstTerm = term
   }
 
   #put(put: Put): Promise<void> {

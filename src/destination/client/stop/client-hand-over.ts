@@ -69,7 +69,9 @@ async function prepare(options: ClientHandOverOptions, request: HandOverRequest)
 function warningsOf(name: string, { damage, uncomparedFrom }: FinishedLog): string[] {
   if (damage !== undefined) return [`${name} is not an exact copy: ${damage}`]
   if (uncomparedFrom === undefined) return []
-  return [`${name} was not compared with its source from offset ${uncomparedFrom} on, where a write had no response`]
+  return [
+    `${name} was not compared with its source from offset ${uncomparedFrom} on, after a takeover or a lost response`,
+  ]
 }
 
 const finalLogs = ({ appender }: ClientHandOverOptions, topicId: Uuid, partitions: readonly number[]) =>
