@@ -32,6 +32,7 @@ import {
   type Markers,
   type Produced,
   type Target,
+  type Traffic,
   type WriteRequests,
 } from './write-requests.ts'
 import type { WriterMembership, WriterStore } from './writer-ports.ts'
@@ -49,7 +50,7 @@ export interface LogCursorOptions {
 }
 
 interface ProduceOptions {
-  readonly isFiller: boolean
+  readonly traffic: Traffic
   readonly signal: AbortSignal | undefined
 }
 
@@ -238,7 +239,7 @@ export class LogCursor {
 
   /** Stops at the first error, and resolves to all errors. */
   async #sendBatches(batches: Iterable<BatchWrite>, producerId: bigint, options: ProduceOptions): Promise<unknown[]> {
-    const { isFiller, signal } = options
+    const { traffic, signal } = options
     const target = this.#located()
     const inFlight: Promise<void>[] = []
     const errors: unknown[] = []
@@ -270,7 +271,7 @@ export class LogCursor {
           isLost ||= mayArriveLate(error)
           errors.push(refusalOf(error, batch.baseOffset, PRODUCE_REMEDIES))
         }
-        const sent = this.#options.requests.produce(target, { bytes, isFiller }, permit)
+        const sent = this.#options.requests.produce(target, { bytes, traffic }, permit)
         inFlight.push(sent.then(result => this.#acknowledge(batch, result, errors), failed))
       }
     } catch (error) {

@@ -63,6 +63,19 @@ test('partitions share their Produce requests', async () => {
   assert.equal(countOf(fixture, 'Produce') - before, 4)
 })
 
+test('backlogs of small batches all share their Produce requests', async () => {
+  const fixture = new MirrorFixture({ partitions: 4 })
+  fixture.batchBytesMax = 100
+  fixture.produce('r')
+  const node = fixture.assign()
+  await fixture.caughtUp(node)
+  const before = countOf(fixture, 'Produce')
+  fixture.produce('r'.repeat(40))
+  await fixture.caughtUp(node)
+  assert.equal(countOf(fixture, 'Produce') - before, 40)
+  for (const partition of fixture.kafka.partitions.keys()) fixture.assertExact(partition)
+})
+
 for (const [kind, sent] of [
   ['r', 5],
   ['o', 1],

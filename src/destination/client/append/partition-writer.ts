@@ -27,6 +27,8 @@ export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransact
 
 /** Kafka's default `max.message.bytes`. */
 const BATCH_BYTES_DEFAULT = 1_048_588
+/** A fetch response has this many batches of a partition only if they are small, and the mirror is behind. */
+const SMALL_BATCHES_MIN = 32
 
 type Signal = AbortSignal | undefined
 
@@ -247,7 +249,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (writes[0]?.kind === 'gap') await this.#enterGap(supervisor)
     let run: Iterable<BatchWrite>[] = []
     const flush = async () => {
-      const produce = () => cursor.produce(concatenated(run), { isFiller: false, signal: supervisor?.signal })
+      const traffic = run.length >= SMALL_BATCHES_MIN ? 'small-batches' : 'records'
+      const produce = () => cursor.produce(concatenated(run), { traffic, signal: supervisor?.signal })
       if (run.length > 0) await this.#options.planner.timed(run.length, produce)
       run = []
     }

@@ -38,7 +38,7 @@ export class StartFill {
     while (cursor.end < offset) {
       const to = Math.min(offset, cursor.end + Math.min(ROUND_OFFSETS, this.#pace.perSecond))
       await this.#pace.take(cursor.leader, to - cursor.end, signal)
-      await cursor.produce(this.#batches(cursor.end, to, batchBytesMax), { isFiller: true, signal })
+      await cursor.produce(this.#batches(cursor.end, to, batchBytesMax), { traffic: 'fillers', signal })
       // The last batch stays, because a new replica rebuilds the producer's state from it.
       if (cursor.end - cursor.log.state().logStartOffset > UNDELETED_MAX) await cursor.deleteRecords(cursor.end - 1)
     }

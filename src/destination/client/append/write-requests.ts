@@ -30,6 +30,12 @@ export interface Markers {
   readonly count: number
 }
 
+/**
+ * Selects the connection of a run of batches. A broker takes milliseconds to validate a filler batch, so fillers do not
+ * share one with records. Backlogs of small batches all share one, so that each request carries many partitions.
+ */
+export type Traffic = 'records' | 'small-batches' | 'fillers'
+
 type Write<Fields> = Fields & { readonly target: Target }
 
 /** The most batches of one partition that are sent before the first has a response. */
@@ -38,6 +44,7 @@ export const BATCHES_IN_FLIGHT_MAX = 5
 export const MARKERS_MAX = 1000
 /** A broker starts the next request of a connection only when the last one is replicated. */
 const DATA_LANES = 4
+const SHARED_LANES = { fillers: DATA_LANES, 'small-batches': DATA_LANES + 1 } as const
 const MARKERS_VERSION = 1
 
 const nameOf = (topic: string, partition: number): string => `${topic}-${partition}`
@@ -145,9 +152,9 @@ export class WriteRequests {
     this.#deletes = this.#lanes(deleteRecords(timeoutMs))
   }
 
-  /** A broker takes milliseconds to validate a filler batch, so fillers do not share a connection with records. */
-  produce(target: Target, batch: { bytes: Buffer; isFiller: boolean }, permit: () => void): Promise<Produced> {
-    const lane = batch.isFiller ? DATA_LANES : laneOf(target)
+  /** The batches of a partition that are in flight together must have the same `traffic`, which keeps their order. */
+  produce(target: Target, batch: { bytes: Buffer; traffic: Traffic }, permit: () => void): Promise<Produced> {
+    const lane = batch.traffic === 'records' ? laneOf(target) : SHARED_LANES[batch.traffic]
     return this.#produce(target.leader, lane).call({ target, bytes: batch.bytes }, permit)
   }
 
