@@ -139,6 +139,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     appender,
     handOver: clientHandOver({ cache, appender, calls, fence, controllerFault: controllerCheck(client, clock) }),
     fence,
+    // A cluster that does not respond shows in `staleReason`.
+    refreshTopics: () => cache.topics.poll([]).catch(() => {}),
     staleReason: () => cache.staleReason(),
     stateBlocker: () => stateBrokers.blocker(),
     previewMirror: mirror => previewMirror(parts, mirror),
