@@ -1,3 +1,4 @@
+/** What a drain reports about changes that are in flight, slow or lost. */
 import { equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '../../core/clock.ts'

@@ -1,3 +1,4 @@
+/** The memory that a re-encoded batch holds. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildRawBatch } from './raw-records.ts'

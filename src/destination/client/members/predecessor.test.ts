@@ -1,3 +1,4 @@
+/** A restart while the group still has the node's previous session. */
 import { ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { MembersBench } from './fakes/members-bench.ts'

@@ -1,3 +1,4 @@
+/** A mirror's offset gaps against a source replica that has compacted less. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
