@@ -5,10 +5,11 @@ import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { DestinationTopic, PlannedMirror } from '../ports/index.ts'
+import { decodeStatusRecord } from '../remote/status/status-codec.ts'
 
 async function linked(t: TestContext) {
   const fixture = new EngineFixture()
-  const adapter: { refusal?: string | undefined; policy?: string | undefined } = {}
+  const adapter: { refusal?: string | undefined; policy?: string | undefined; denied?: string[]; fillers?: string } = {}
   /** Deleted topics that the destination's cache still has. */
   const outdated = new Map<string, DestinationTopic>()
   fixture.cluster.fence.override(new Map([['cleanup.policy', 'compact,delete']]))
@@ -23,7 +24,8 @@ async function linked(t: TestContext) {
       needsOverride: () => true,
       topic: name => outdated.get(name) ?? destination.topic(name),
       refreshTopics: async () => outdated.clear(),
-      fence: destination.fence && { ...destination.fence, follow },
+      fence: destination.fence && { ...destination.fence, follow, deniedWriters: () => adapter.denied ?? [] },
+      fillerWarning: () => adapter.fillers,
       handOver: { ...destination.handOver, refusal: async () => adapter.refusal },
       previewMirror: async ({ topic, source }: PlannedMirror) => [
         source ? `${topic} ends at ${(await source.endOffsets()).get(0)}` : `${topic} is not read`,
@@ -65,11 +67,22 @@ test('the dry runs of a link preview each mirror that auto-creation would add', 
   deepEqual((await engine.alterLinkConfigs('west', changes, { validateOnly: true })).warnings, expected)
   await engine.deleteLink('west', { force: false, validateOnly: false })
   const request = { ...linkRequest('west'), configs: new Map([...linkRequest('west').configs, ...automatic]) }
-  const definition = { ...request, newMirrors: [mirrorRequest('orders')], deletedTopics: new Set<string>() }
-  deepEqual((await engine.checkDefinition(definition)).mirrorPreviews, expected)
   const { warnings } = await engine.createLink(request, { validateOnly: true, validateLink: true })
   deepEqual(warnings.slice(-2), expected)
   deepEqual(engine.listLinks(), [])
+})
+
+test('visible fillers degrade the health, and the principals of the fence are published as they change', async t => {
+  const { fixture, engine, adapter } = await linked(t)
+  await engine.createMirror('west', mirrorRequest('orders'))
+  await fixture.mirrorAll()
+  Object.assign(adapter, { denied: ['User:app'], fillers: 'it has fillers' })
+  await fixture.clock.advance(11_000)
+  await fixture.settle()
+  const { level, reasons } = engine.describeMirror('west', 'orders').health
+  deepEqual([level, reasons.map(({ code }) => code)], ['DEGRADED', ['VISIBLE_FILLERS']])
+  const last = fixture.cluster.statusRecords.map(decodeStatusRecord).findLast(change => change.kind === 'mirror')
+  deepEqual(last?.record.deniedWriters, ['User:app'])
 })
 
 test('a stop that the destination refuses is not recorded, also through the deletion of the link', async t => {

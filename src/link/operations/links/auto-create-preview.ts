@@ -15,8 +15,6 @@ const CONCURRENT_PREVIEWS = 64
 interface Subject {
   readonly name: string
   readonly configs: LinkConfigs
-  /** Source topics that the caller previews itself. */
-  readonly except?: ReadonlySet<string>
 }
 
 /** Empty if the destination has no previews, or the link's selection of topics is unchanged. Never rejects. */
@@ -27,24 +25,20 @@ export async function previewAutoCreation(context: PlannedLinkContext, subject: 
   const keys = ['auto.create.mirror.topics.enable', 'auto.create.mirror.topics.filters']
   if (current && keys.every(key => current.get(key) === configs.overrides.get(key))) return []
   try {
-    return await withPlannedLink(context, subject, planned => previewTopics(context, planned, subject))
+    return await withPlannedLink(context, subject, planned => previewTopics(context, planned))
   } catch (error) {
     return [`The mirrors that auto-creation would add cannot be previewed: ${messageOf(error)}`]
   }
 }
 
-async function previewTopics(
-  context: PlannedLinkContext,
-  planned: PlannedLinkSource,
-  { except }: Subject,
-): Promise<string[]> {
+async function previewTopics(context: PlannedLinkContext, planned: PlannedLinkSource): Promise<string[]> {
   const { link, configs, source, status } = planned
   const facts = { ...linkFacts(link, configs, healthyLink), isPaused: false }
   const topics = await source.describeTopics('all')
   const origins = topicOrigins(await status.newest(), { link, clusterId: context.destination.clusterId })
   const selected = topics.flatMap(topic => {
     const { name } = topic
-    if (except?.has(name) || ownMirror(context, link.linkId, facts.prefix + name)) return []
+    if (ownMirror(context, link.linkId, facts.prefix + name)) return []
     const found = topicFacts(context, facts, { name, atSource: { kind: 'found', topic }, origins })
     return autoCreateConditions(found).some(isBlocker) ? [] : [name]
   })

@@ -14,7 +14,6 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import { validateCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
-import { previewAutoCreation } from './auto-create-preview.ts'
 import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
 import { returningTopic } from './source-topics.ts'
 
@@ -49,9 +48,7 @@ export async function checkDefinition(
     topic => existing && returningTopic(context, { link: existing, configs }, topic),
   )
   const checks = needsSource ? await checkAtSource(context, request, configs) : []
-  const except = new Set(request.newMirrors.map(({ sourceTopicName }) => sourceTopicName))
-  const autoCreated = await previewAutoCreation(context, { name: request.name, configs, except })
-  const mirrorPreviews = [...checks.flatMap(({ preview }) => preview), ...autoCreated]
+  const mirrorPreviews = checks.flatMap(({ preview }) => preview)
   return { ...wanted, recreatedTopics, mirrorErrors: checks.map(({ error }) => error), mirrorPreviews }
 }
 
