@@ -21,6 +21,7 @@ import { clientGroups } from './client-groups.ts'
 import { ClientFence } from './fence/client-fence.ts'
 import type { Members } from './members/members.ts'
 import { clientStateTopicName } from './members/names.ts'
+import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
 import { sampleSource } from './preview/source-sample.ts'
 import { clientHandOver } from './stop/client-hand-over.ts'
@@ -94,6 +95,13 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
   const stateBrokers = new StateBrokers({ client, topics: cache.topics, coordinates, hasOtherNodes, clock })
   const openLog = logOpener(parts, appender, topics)
+  const fillers = new FillerWatch({
+    store,
+    clock,
+    isClean: async (topicId, partition, endOffset) =>
+      (await appender.openForReading(topicId, partition)).state().logEndOffset >= endOffset &&
+      (await appender.visibleFillers(topicId, partition)) === undefined,
+  })
 
   const listeners = new Set<() => void>()
   const onTopicsChanged = (): void => {
@@ -144,6 +152,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     staleReason: () => cache.staleReason(),
     stateBlocker: () => stateBrokers.blocker(),
     previewMirror: mirror => previewMirror(parts, mirror),
+    fillerWarning: topicId => fillers.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
     acls: () => fence.acls.intended(),
     hasLogin: user => cache.facts.scramUsers.has(user),
     createTopic: (request, how) => admin.create(request, how),

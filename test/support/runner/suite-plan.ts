@@ -137,6 +137,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'storage/log-java',
   'storage/log-kafka',
   'storage/metadata-java',
+  'web-ui/ui-client',
   'web-ui/ui-cutover',
   'web-ui/ui-login',
   'web-ui/ui-mirrors',
