@@ -129,9 +129,12 @@ test('the fence learns of a synced config at once, and retention spares a compac
   deepEqual([adapter.policy, await atRisk()], ['compact', 0])
 })
 
-test('a name is free as soon as its topic is deleted, for a request and for auto-creation', async t => {
+test('a name is free as soon as its topic is deleted, for a definition, a request and auto-creation', async t => {
   const { fixture, engine, outdated } = await linked(t)
   const deleted = (name: string) => outdated.set(name, { name, topicId: ZERO_UUID, partitions: 1 })
+  deleted('orders')
+  const definition = { ...linkRequest('west'), newMirrors: [mirrorRequest('orders')], deletedTopics: new Set<string>() }
+  deepEqual((await engine.checkDefinition(definition)).mirrorErrors, [null])
   deleted('orders')
   await engine.createMirror('west', mirrorRequest('orders'))
   const topicFilters = [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }]
