@@ -16,6 +16,7 @@ import { readWithKafkaJs } from '../../support/clients/kafkajs.ts'
 import { kcatReader } from '../../support/clients/kcat.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type InstalledPackage, installedPackage } from '../../support/installed-package.ts'
+import { siteTopicConfigs } from '../../support/kafka/cluster.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout, type Tool } from '../../support/requirements.ts'
@@ -50,12 +51,7 @@ const MOVED = [
   'word-count-words-repartition',
 ]
 
-const KAFKA_DEFAULTS = {
-  'cleanup.policy': 'delete',
-  'retention.ms': '604800000',
-  'max.message.bytes': '1048588',
-  'message.timestamp.type': 'CreateTime',
-}
+const BROKER_DEFAULTS = { ...siteTopicConfigs, 'cleanup.policy': 'delete', 'message.timestamp.type': 'CreateTime' }
 
 const EVERY_NAME = { name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }
 const prefixed = (name: string, filterType: string) => ({ name, patternType: 'PREFIXED', filterType })
@@ -249,7 +245,7 @@ async function appliesTunnel(): Promise<void> {
   })
   for (const topic of [promoted, lost]) {
     // With this many partitions, each node needs the tunnel.
-    await there.createTopic(topic, { partitions: 6 })
+    await there.createTopic(topic, { partitions: 6, configs: { 'retention.ms': '86400000' } })
     await there.produce(topic, { transaction: { id: topic, end: 'commit' }, generate: { count: 90, keys: 90 } })
   }
   await linkOf('plant').waitForState('ACTIVE')
@@ -339,7 +335,7 @@ async function leavesNoFence(): Promise<void> {
   deepStrictEqual(await aclsOf(here), aclsAfterMove)
   for (const topic of MOVED) {
     const [moved, original] = await Promise.all([here.describe(topic), there.describe(topic)])
-    for (const [name, value] of Object.entries(KAFKA_DEFAULTS))
+    for (const [name, value] of Object.entries(BROKER_DEFAULTS))
       strictEqual(moved.configs[name] ?? value, original.configs[name] ?? value, `${name} of ${topic}`)
   }
   for (const topic of ['orders', 'public'])
