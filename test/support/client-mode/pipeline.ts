@@ -1,5 +1,5 @@
 /**
- * An application to migrate: file ─▶ Connect source ─▶ `lines` ─▶ Streams word count ─▶ `counts` ─▶ Connect sink ─▶ file.
+ * An application to migrate: file, Connect source, `lines`, Streams word count, `counts`, Connect sink, file.
  * Each input line is the same word, so the counts are 1, 2, 3 … unless a line is lost or processed twice.
  */
 import { appendFileSync } from 'node:fs'
