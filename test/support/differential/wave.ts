@@ -116,21 +116,23 @@ export class Wave {
   }
 
   async #observe(runs: readonly TopicRun[], isStopped: boolean): Promise<Observation[]> {
-    const topics = Object.fromEntries(runs.map(({ history, ledgers }) => [history.topic, ledgers.length]))
+    const topics = runs.map(({ history }) => history.topic)
     const view = (side: 'source' | 'mirror') =>
       this.#options.sides[side].call<Record<string, PartitionView>>('history-view', { topics })
-    const others = this.#options.readOthers?.(Object.keys(topics))
+    const others = this.#options.readOthers?.(topics)
     const [sources, mirrors, readsOf] = await Promise.all([view('source'), view('mirror'), others])
     const byTopic = await mapBounded(runs, 8, async run => {
-      const { topic, retention } = run.history
+      const { topic, retention, ending } = run.history
       const events = await this.#link(retention).history(topic)
-      return run.ledgers.map((ledger, partition) => {
+      return run.ledgers.flatMap((ledger, partition) => {
         const name = `${topic}-${partition}`
         const [source, mirror, otherReads = {}] = [sources[name], mirrors[name], readsOf?.(topic, partition)]
-        ok(source && mirror)
+        // A paused mirror does not follow new partitions.
+        if (!mirror && partition > 0 && ending === 'failover-behind') return []
+        ok(source && mirror, `${name} does not exist on both clusters`)
         const seen = { run, partition, ledger, source, mirror, otherReads, isStopped, events }
         this.observations.set(name, seen)
-        return seen
+        return [seen]
       })
     })
     return byTopic.flat()

@@ -15,8 +15,8 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * args: {bootstrap, topics: {name: number of partitions}}. Returns a PartitionView (test/support/differential/compare.ts)
- * by TOPIC-PARTITION. A topic's group has its name.
+ * args: {bootstrap, topics}. Returns a PartitionView (test/support/differential/compare.ts) by
+ * TOPIC-PARTITION. A topic's group has its name.
  */
 public final class HistoryViewCommand implements Command {
     @Override
@@ -24,10 +24,9 @@ public final class HistoryViewCommand implements Command {
         ObjectNode views = Driver.JSON.createObjectNode();
         List<TopicPartition> partitions = new ArrayList<>();
         Map<String, ListConsumerGroupOffsetsSpec> groups = new HashMap<>();
-        args.get("topics").fields().forEachRemaining(topic -> {
-            for (int index = 0; index < topic.getValue().asInt(); index++) partitions.add(new TopicPartition(topic.getKey(), index));
-            groups.put(topic.getKey(), new ListConsumerGroupOffsetsSpec());
-        });
+        for (JsonNode topic : args.get("topics")) groups.put(topic.asText(), new ListConsumerGroupOffsetsSpec());
+        Clients.admin(args).describeTopics(groups.keySet()).allTopicNames().get().forEach((topic, description) ->
+            description.partitions().forEach(info -> partitions.add(new TopicPartition(topic, info.partition()))));
         var resources = groups.keySet().stream().map(topic -> new ConfigResource(ConfigResource.Type.TOPIC, topic)).toList();
         var configsOf = Clients.admin(args).describeConfigs(resources).all().get();
         var offsetsOf = Clients.admin(args).listConsumerGroupOffsets(groups).all().get();
