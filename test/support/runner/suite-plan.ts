@@ -72,6 +72,7 @@ export const ROTATING: readonly string[] = [
   ...Object.keys(SHORT_FORMS),
   'broker/many-partitions',
   'client/client-demo',
+  'client/client-differential-kafka-3',
   'client/client-migration-kafka-3',
   'client/client-mode-kafka-3',
   'failback/failback-from-joined',
