@@ -11,15 +11,19 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 
 const usage = `usage: npm run chaos -- [options]
+  --client    test client mode instead of joined mode
+  --kafka V   with --client, the Kafka version of the destination, such as 3.9.2 (default: the newest)
   --seeds N   how many seeds, each in new clusters (default 3)
-  --faults N  faults per seed (default 12): crashes, restarts, freezes, disk damage, full disks, network partitions
+  --faults N  faults per seed (default 12)
   --blows N   the same as --faults
-  --java-only read with the Java consumers only, which needs less CPU time
+  --java-only read with the Java consumers only, which needs less CPU time; client mode always does
   --from S    the first seed; the others follow it (default: by chance)
-To repeat a run: --seeds 1 --from SEED and the same number of faults.`
+To repeat a run: --seeds 1 --from SEED and the same other options.`
 
 const { values } = parseArgs({
   options: {
+    client: { type: 'boolean', default: false },
+    kafka: { type: 'string' },
     seeds: { type: 'string', default: '3' },
     faults: { type: 'string' },
     blows: { type: 'string', default: '12' },
@@ -37,23 +41,32 @@ if (![seeds, from, faults].every(Number.isSafeInteger) || seeds < 1 || faults < 
   console.error(`--seeds and --faults must be positive integers, and --from an integer\n${usage}`)
   process.exit(2)
 }
+if (values.kafka !== undefined && !values.client) {
+  console.error(`--kafka needs --client\n${usage}`)
+  process.exit(2)
+}
 // Mounts in a private namespace need no privileges and end with the process.
 const namespace = ['--user', '--map-root-user', '--mount']
-const mayMount = spawnSync('unshare', [...namespace, 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]).status === 0
-console.log(mayMount ? 'Full disks are real (tmpfs).' : 'Full disks are simulated: mount namespaces are unavailable.')
+const mayMount =
+  !values.client && spawnSync('unshare', [...namespace, 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]).status === 0
+if (!values.client)
+  console.log(mayMount ? 'Full disks are real (tmpfs).' : 'Full disks are simulated: mount namespaces are unavailable.')
 const [command, ...prefix] = mayMount
   ? (['unshare', ...namespace, process.execPath] as const)
   : ([process.execPath] as const)
 const cwd = fileURLToPath(new URL('..', import.meta.url))
-const args = ['--test', '--test-isolation=none', '--test-force-exit', 'test/suites/joined/joined-chaos.suite.ts']
+const suite = values.client ? 'client/client-chaos' : 'joined/joined-chaos'
+const args = ['--test', '--test-isolation=none', '--test-force-exit', `test/suites/${suite}.suite.ts`]
+const mode = `${values.client ? ' --client' : ''}${values.kafka ? ` --kafka ${values.kafka}` : ''}`
 const failed: string[] = []
 for (let index = 0; index < seeds; index++) {
   const chosen = { LOCKSTEP_SEED: String(from + index), LOCKSTEP_ROUNDS: String(faults) }
-  const repeat = `npm run chaos -- --seeds 1 --from ${from + index} --faults ${faults}`
+  const repeat = `npm run chaos --${mode} --seeds 1 --from ${from + index} --faults ${faults}`
   console.log(`seed ${index + 1} of ${seeds}: ${repeat}`)
   const env = {
     ...process.env,
     ...chosen,
+    ...(values.kafka && { LOCKSTEP_DESTINATION_VERSION: values.kafka }),
     LOCKSTEP_REQUIRE_ALL: '1',
     LOCKSTEP_JAVA_READERS_ONLY: values['java-only'] ? '1' : '0',
     LOCKSTEP_PRIVATE_MOUNTS: mayMount ? '1' : '0',
