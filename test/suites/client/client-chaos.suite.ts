@@ -30,7 +30,8 @@ import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import type { Consumed } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 101)
+/** The first ten faults of the default include a freeze, a kill, a late request and a foreign write. */
+const seed = Number(process.env['LOCKSTEP_SEED'] ?? 106)
 const LINK = 'west'
 const EXPIRATION_MS = '30000'
 const CLEANER = { 'log.cleaner.backoff.ms': '2000', 'log.cleaner.dedupe.buffer.size': '2000000' }

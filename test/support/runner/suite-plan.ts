@@ -33,6 +33,7 @@ export const QUICK_SET: readonly string[] = [
 /** Each subject of the rotation has an entry here, or a suite that does not rotate. */
 export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'broker/broker-crashes': { env: { LOCKSTEP_ROUNDS: '3' } },
+  'client/client-chaos': { env: { LOCKSTEP_ROUNDS: '10' } },
   'distribution/runbooks': { without: /at an open source/ },
   'failback/failback': { tests: /a source is lost under load/ },
   'failback/failback-joined': { tests: /a source is lost under load/ },
@@ -71,6 +72,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
 export const ROTATING: readonly string[] = [
   ...Object.keys(SHORT_FORMS),
   'broker/many-partitions',
+  'client/client-chaos-kafka-3',
   'client/client-demo',
   'client/client-differential-kafka-3',
   'client/client-migration-kafka-3',
