@@ -1,3 +1,4 @@
+/** The deadline of a write covers everything that happens after its permit. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { Deadline } from '../../../core/deadline.ts'
