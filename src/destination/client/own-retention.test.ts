@@ -1,3 +1,4 @@
+/** The retention that the nodes apply to a mirror which does not follow its source's log start offset. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
@@ -46,7 +47,7 @@ async function raisedTo(timestamps: readonly number[], configs: Record<string, s
   return raised
 }
 
-test("the owner deletes up to the first record within the intended retention.ms, or the cluster's default", async () => {
+test('the owner deletes up to the first record within the intended or default retention.ms', async () => {
   deepEqual(await raisedTo([1000, 6000, 9000, 2000], { 'retention.ms': '1000' }), [2])
   deepEqual(await raisedTo([1000, 6000, 9000, 2000], {}), [1])
 })

@@ -27,7 +27,7 @@ const count = chosenRounds(24)
 const WAVE_SIZE = 120
 const OWN_RETENTION = 'own-retention'
 
-/** The `lockstep.client.gap.fill` of the two nodes, by wave. In the first, partitions move from one kind to the other. */
+/** The `lockstep.client.gap.fill` of the two nodes, by wave. In the first, partitions move between the two kinds. */
 const GAP_FILLS = [
   ['markers', 'transactions'],
   ['markers', 'markers'],
