@@ -11,7 +11,7 @@ import { eventually } from '../../test/support/eventually.ts'
 import { RECORD_BYTES } from '../mirror/backlog.ts'
 import type { ClusterClient } from '../mirror/cluster-client.ts'
 import { assertSameRecords } from './same-records.ts'
-import { cpuText, type Result, type Site, type Times, timesText } from './site.ts'
+import { cpuText, deleteTopics, type Result, type Site, type Times, timesText } from './site.ts'
 import { transactionalProducer } from './transactional-producer.ts'
 
 const COMMITS_PER_SECOND = 100
@@ -139,6 +139,8 @@ export async function fillRates(site: Site): Promise<Result[]> {
       const left = end - (await endOf(destination, mirror))
       const times = await site.timed(name, node, () => reached(destination, mirror, end))
       await assertSameRecords(site, { topic, mirror, fromOffset: end - 2 })
+      // A mirror with tombstones cannot be stopped.
+      await deleteTopics(destination, [mirror])
       return rateText(left, 'offsets', times)
     }, properties)
     results.push([name, rate])

@@ -40,8 +40,8 @@ test('compressed batches are merged for a while if waiting for the destination c
   equal(await writesOf(planner, 'lz4'), 10)
 })
 
-test('they stay compressed at a fast destination, when partitions share the wait, and without a backlog', async () => {
-  for (const [batches, partitions] of [[3000], [200, 20], [2]] as const)
+test('they stay compressed at a fast destination, when partitions share the wait, and after one stall', async () => {
+  for (const [batches, partitions] of [[3000], [200, 20], [32], [2]] as const)
     equal(await writesOf((await after(batches, partitions)).planner, 'lz4'), 10)
 })
 

@@ -10,7 +10,9 @@ import { type PlannedWrite, type PlanOptions, planWrites } from '../records/plan
 const IDLE_BUFFER_BYTES_MAX = 32 * 1024 * 1024
 /** A shorter run of batches does not come from a backlog. */
 const RUN_BATCHES_MIN = 8
+/** A sample has both, so that a single stall does not decide it. */
 const SAMPLE_MS = 500
+const SAMPLE_BATCHES = 400
 /** A faster destination gets compressed batches as they are. */
 const SLOW_BATCH_MS = 1
 /** Merged batches say nothing about small ones, so the planner tries those again after this time. */
@@ -66,8 +68,9 @@ export class WritePlanner {
     this.#count(-1)
     this.#sample.batches += batches
     this.#sample.runs++
+    if (this.#sample.busyMs < SAMPLE_MS || this.#sample.batches < SAMPLE_BATCHES) return
     // The batches of the runs in flight are not counted yet, so a sample waits until they are the smaller part.
-    if (this.#sample.busyMs < SAMPLE_MS || this.#sample.runs < 2 * this.#runs) return
+    if (this.#sample.runs < 2 * this.#runs) return
     this.#measured = { batchMs: this.#sample.busyMs / this.#sample.batches, atMs: this.#countedToMs }
     this.#sample = { busyMs: 0, runs: 0, batches: 0 }
   }

@@ -61,8 +61,8 @@ const SMALL_COMPRESSED_BYTES = 2 * 1024
 /** The fetched bytes that are merged in a millisecond of CPU time, which includes decompressing and compressing. */
 const MERGED_BYTES_PER_MS: Readonly<Record<Compression, number>> = {
   none: 1_000_000,
-  lz4: 80_000,
-  snappy: 60_000,
+  lz4: 50_000,
+  snappy: 50_000,
   zstd: 25_000,
   gzip: 7000,
 }
