@@ -1,8 +1,8 @@
 /** Brokers and connections that do not respond. */
 
-import { deepEqual, equal, notEqual, rejects } from 'node:assert/strict'
+import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { systemClock } from '../../core/clock.ts'
+import { type Clock, systemClock } from '../../core/clock.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { respondToApiVersions, startRaw } from '../../network/fakes/raw-server.ts'
@@ -29,12 +29,12 @@ test('a timeout also closes the idle connections to the same broker', async t =>
   deepEqual([idle.isOpen, recent.isOpen, elsewhere.isOpen], [false, true, true])
 })
 
-function destinationPool(t: TestContext, ports: readonly number[]): BrokerPool {
+function destinationPool(t: TestContext, ports: readonly number[], clock: Clock = systemClock): BrokerPool {
   const settings = { ...DEFAULTS, clusterId: undefined }
   const pool = new BrokerPool({
     settings,
     remote: 'destination',
-    clock: systemClock,
+    clock,
     random: () => 0.5,
     logger: silentLogger,
   })
@@ -59,4 +59,23 @@ test('a broker that could not be reached is named, and avoided while another cal
   await rejects(pool.sharedTo(1), /destination broker 1 cannot be reached/)
   pool.sharedTo(1).catch(() => {})
   equal(await pool.sendToAny(async connection => connection.port, AbortSignal.timeout(5000)), port)
+})
+
+test('after a connect timeout, callers get that error soon, and the broker is used again when it responds', async t => {
+  const clock = new ManualClock()
+  let isSilent = true
+  const pool = destinationPool(t, [await startRaw(t, (...frame) => isSilent || respondToApiVersions(...frame))], clock)
+  const secondsToFail = async (): Promise<number> => {
+    let seconds = 0
+    let hasFailed = false
+    const failed = rejects(pool.connectTo(1), /broker 1 .*cannot be reached/).finally(() => (hasFailed = true))
+    for (await clock.advance(0); !hasFailed; seconds++) await clock.advance(1000)
+    await failed
+    return seconds
+  }
+  ok((await secondsToFail()) > 5)
+  equal(await secondsToFail(), 2)
+  isSilent = false
+  await pool.connectTo(1)
+  deepEqual(pool.unreached, [])
 })

@@ -47,6 +47,8 @@ export interface BrokerPoolOptions extends NameServices {
 
 /** How many known brokers to try before the bootstrap servers. Each unresponsive one costs a connect timeout. */
 const KNOWN_BROKERS_TRIED = 2
+/** How long a caller waits for a destination broker whose last connection timed out. Operators wait for the error. */
+const SILENT_BROKER_WAIT_MS = 1500
 
 /**
  * A broker handles one request of a connection at a time. Requests that it forwards to the controller therefore have
@@ -70,6 +72,8 @@ export class BrokerPool {
   readonly #reached = new Set<string>()
   /** Brokers to which the last attempt to connect failed, by address. */
   readonly #unreached = new Map<string, SourceError>()
+  /** Those of them to which the pool itself is connecting. */
+  readonly #retrying = new Set<string>()
   readonly #security: SourceSecurity
   readonly #timeouts: ConnectTimeouts
   readonly #idle: IdleConnections
@@ -163,6 +167,29 @@ export class BrokerPool {
     purpose: ConnectionPurpose = 'request',
   ): Promise<BrokerConnection> {
     const broker = this.#knownBroker(brokerId)
+    const address = addressOf(broker)
+    const last = this.#unreached.get(address)
+    const wasSilent = last?.failure === 'timeout' || last?.failure === 'advertised-listener'
+    if (this.remote === 'source' || !wasSilent) return await this.#connectToBroker(broker, purpose, signal)
+    // Only one attempt has the whole connect timeout, in case the broker is merely slow.
+    if (!this.#retrying.has(address)) {
+      this.#retrying.add(address)
+      this.#connectToBroker(broker, purpose, this.signal)
+        .then(connection => connection.close())
+        .catch(() => {})
+        .finally(() => this.#retrying.delete(address))
+    }
+    const brief = new AbortController()
+    const timer = this.#options.clock.after(SILENT_BROKER_WAIT_MS, () => brief.abort(last))
+    const stop = signal ? AbortSignal.any([signal, brief.signal]) : brief.signal
+    return await this.#connectToBroker(broker, purpose, stop).finally(() => timer.cancel())
+  }
+
+  async #connectToBroker(
+    broker: SourceBroker,
+    purpose: ConnectionPurpose,
+    signal: AbortSignal | undefined,
+  ): Promise<BrokerConnection> {
     try {
       const connection = await this.#connect(broker, purpose, signal)
       this.#unreached.delete(addressOf(broker))

@@ -4,8 +4,9 @@ import { partitionOf } from '../../client/topic-directory.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
+import { SourceError } from '../../core/source-error.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { DestinationAdapter, NodeLog, PlannedMirror } from '../../link/ports/index.ts'
+import { type DestinationAdapter, MirrorLogConflict, type NodeLog, type PlannedMirror } from '../../link/ports/index.ts'
 import {
   type AppenderOptions,
   FILL_OFFSETS_PER_SECOND,
@@ -93,7 +94,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
   const groups = clientGroups({ client, mayWrite: coordinates, track: changes.track, clock, random })
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
-  const stateBrokers = new StateBrokers({ client, topics: cache.topics, coordinates, hasOtherNodes, clock })
+  const needsState = (): boolean => coordinates() || !membership.hasLease()
+  const stateBrokers = new StateBrokers({ client, topics: cache.topics, needsState, hasOtherNodes, clock })
   const openLog = logOpener(parts, appender, topics)
   const fillers = new FillerWatch({
     store,
@@ -206,7 +208,10 @@ function logOpener(
 ): (topicId: Uuid, partition: number) => Promise<NodeLog> {
   const riskOf = retentionRisks(client, clock)
   return async (topicId, partition) => {
-    const log = await appender.openForReading(topicId, partition)
+    const log = await appender.openForReading(topicId, partition).catch(error => {
+      // The engine would take a SourceError for a fault of the link's source.
+      throw error instanceof SourceError ? new MirrorLogConflict(error.message) : error
+    })
     const retentionBytesAtRisk: NodeLog['retentionBytesAtRisk'] = async limits => {
       const route = topics.routeOf(topicId, partition)
       if (!route) throw new Error(`topic ${topicId} does not exist on this cluster`)

@@ -67,7 +67,7 @@ export interface Destination {
   refreshTopics?(): Promise<void>
   /** Why this node's metadata may be outdated, with the remedy. Absent if it is always current. */
   staleReason?(): string | undefined
-  /** Why the link state cannot be written, with the remedy, if this node is the link coordinator. */
+  /** Why the link state cannot be written, with the remedy. Only the link coordinator must know it. */
   stateBlocker?(): string | undefined
   /** Warns of a new mirror's limits and costs. Absent if every mirror is an exact copy that clients cannot write. */
   previewMirror?(mirror: PlannedMirror): Promise<readonly string[]>

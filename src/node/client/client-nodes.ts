@@ -22,15 +22,17 @@ export interface ClientNodeParts extends Assignment {
   readonly engine: Pick<Engine, 'ready' | 'replayed' | 'isLoading' | 'statusIsDue' | 'faults'>
   /** Why the destination's metadata is outdated. */
   readonly staleReason: () => string | undefined
+  /** Why the link state cannot be written. */
+  readonly stateBlocker: () => string | undefined
 }
 
-export function clientHealth({ membership, engine, staleReason }: ClientNodeParts): Required<Health> {
+export function clientHealth({ membership, engine, staleReason, stateBlocker }: ClientNodeParts): Required<Health> {
   return {
     warnings: () => [staleReason() ?? []].flat(),
     notReadyReasons() {
       const leaseFault = membership.leaseFault()
       // The engine's faults follow from a lost lease.
-      const faults = leaseFault === undefined ? engine.faults() : [leaseFault]
+      const faults = leaseFault === undefined ? engine.faults() : [leaseFault, stateBlocker() ?? []].flat()
       if (faults.length > 0) return faults
       return engine.isLoading || !engine.replayed ? ['the link state is being replayed'] : statusReasons(engine)
     },

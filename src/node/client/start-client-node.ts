@@ -139,7 +139,13 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
     (engine.replayed ? engine.listMirrors({ link: undefined, status: undefined }) : []).flatMap(mirror =>
       mirror.status === 'STOPPED' ? [] : (destination.topic(mirror.mirrorTopicName) ?? []),
     )
-  const parts = { membership, engine, mirrorTopics, staleReason: () => destination.staleReason?.() }
+  const parts = {
+    membership,
+    engine,
+    mirrorTopics,
+    staleReason: () => destination.staleReason?.(),
+    stateBlocker: () => destination.stateBlocker?.(),
+  }
   const writeGate = linkWriteGate((topicId, topic) => engine.writeStatus(topicId, topic), {
     producedTo: new Set(),
     overriddenConfigs: destination.fence?.overriddenConfigs ?? new Set(),

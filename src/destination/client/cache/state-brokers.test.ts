@@ -26,7 +26,7 @@ test('each broker that the state needs is named once it has been silent for a wh
   }
   const topics = { byName: (name: string) => ({ partitions: [{ leader: leaders.get(name) }] }) }
   const fakes = { client: { pool }, topics } as unknown as Pick<StateBrokersOptions, 'client' | 'topics'>
-  const brokers = new StateBrokers({ ...fakes, coordinates: () => true, hasOtherNodes: () => true, clock })
+  const brokers = new StateBrokers({ ...fakes, needsState: () => true, hasOtherNodes: () => true, clock })
   t.after(() => brokers.close())
   const blockerAfter = async (seconds: number, brokerId: number) => {
     down = brokerId

@@ -13,7 +13,8 @@ import type { TopicCache } from './topic-cache.ts'
 export interface StateBrokersOptions {
   readonly client: Pick<KafkaClient, 'pool'>
   readonly topics: Pick<TopicCache, 'byName'>
-  readonly coordinates: () => boolean
+  /** True for the link coordinator, and for a node whose lease waits for a write of the coordinator. */
+  readonly needsState: () => boolean
   /** Other nodes write through the inbox topic. */
   readonly hasOtherNodes: () => boolean
   readonly clock: Clock
@@ -54,8 +55,8 @@ export class StateBrokers {
   }
 
   async #check(): Promise<void> {
-    const { client, topics, coordinates, hasOtherNodes, clock } = this.#options
-    if (coordinates()) {
+    const { client, topics, needsState, hasOtherNodes, clock } = this.#options
+    if (needsState()) {
       for (const name of [clientStateTopicName, ...(hasOtherNodes() ? [clientInboxTopicName] : [])])
         await this.#reach(topics.byName(name)?.partitions[0]?.leader ?? -1, `leader of ${name}`)
       const role = `coordinator of transactional id ${stateTransactionalId}`

@@ -368,3 +368,17 @@ for (const [operation, resource, what] of [
     await rejects(bench.join(1), new RegExp(`lacks ${operation} on the ${what}`))
     ok(bench.clock.monotonicMs() < 5000)
   })
+
+test('writes that wait behind a failing one end at their own deadline', async t => {
+  const bench = await MembersBench.start(t)
+  const node = await bench.join(1)
+  const refuse = () => {
+    node.process.intercept(ProduceApi, refuse)
+    return lost()
+  }
+  node.process.intercept(ProduceApi, refuse)
+  const beganMs = bench.clock.monotonicMs()
+  const writes = ['a', 'b', 'c'].map(key => rejects(node.stateLog.append([record(key)]), /cannot be written/))
+  await bench.settled(Promise.all(writes))
+  ok(bench.clock.monotonicMs() - beganMs < 20_000)
+})

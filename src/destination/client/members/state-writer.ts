@@ -60,7 +60,9 @@ export class StateWriter {
    */
   write(records: readonly StateRecord[], isCurrent: () => boolean): Promise<boolean> {
     const write: Write = { records, isCurrent, term: this.#options.group.mandate?.term }
-    return this.#queue.run(() => this.#retry(write))
+    // Counted from the call, or each write in the queue would add its own deadline to the wait.
+    const deadlineMs = this.#options.clock.monotonicMs() + RETRY_DEADLINE_MS
+    return this.#queue.run(() => this.#retry(write, deadlineMs))
   }
 
   async close(): Promise<void> {
@@ -69,10 +71,9 @@ export class StateWriter {
     await this.#queue.idle()
   }
 
-  async #retry(write: Write): Promise<boolean> {
+  async #retry(write: Write, deadlineMs: number): Promise<boolean> {
     const { topic, clock, random } = this.#options
     const backoff = new Backoff({ initialMs: 20, maxMs: 1000, random })
-    const deadlineMs = clock.monotonicMs() + RETRY_DEADLINE_MS
     for (;;) {
       try {
         return await this.#attempt(write)

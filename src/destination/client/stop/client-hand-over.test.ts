@@ -3,8 +3,11 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '../../../core/clock.ts'
 import { ManualClock } from '../../../core/fakes/manual-clock.ts'
+import { SourceError } from '../../../core/source-error.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
 import { batchAt } from '../../../link/fakes/engine-fixture.ts'
+import { MirrorLogConflict } from '../../../link/ports/index.ts'
+import { ListOffsetsApi } from '../../../protocol/messages/02-list-offsets.ts'
 import type { FinishedLog, VisibleFillers } from '../append/writer-ports.ts'
 import { ClientBench, createMirror } from '../fakes/client-bench.ts'
 import { clientHandOver } from './client-hand-over.ts'
@@ -82,4 +85,12 @@ test('the bytes at risk are those that are older or larger than the limits', asy
   const risk = (retentionMs: number, retentionBytes: number) =>
     log.retentionBytesAtRisk({ retentionMs, retentionBytes })
   deepEqual([await risk(1, -1), await risk(Date.now() - 1, -1), await risk(-1, 10)], [size, 0, size - 10])
+})
+
+test('a leader that cannot be reached is not reported as a fault of the source', async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const topicId = await createMirror(destination, 'orders')
+  bench.interceptions.set(ListOffsetsApi.key, () => Promise.reject(new SourceError('timeout', 'no response')))
+  await rejects(destination.openNodeLog(topicId, 0), MirrorLogConflict)
 })
