@@ -1,7 +1,9 @@
 /** The start of a cutover rides out a change of coordinator, but does not wait for a link that is simply not ready. */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, match, notEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { RestFailure } from '../../../admin/rest-failure.ts'
+import { FakeEngine } from '../../../rest/fakes/fake-engine.ts'
+import { lockstep } from '../../fakes/run-command.ts'
 import { acrossOutages } from './across-outages.ts'
 
 function check(responses: string[]): Promise<string> {
@@ -15,4 +17,11 @@ function check(responses: string[]): Promise<string> {
 
 test('a link that is not ready is checked again only after an outage', async () => {
   deepEqual([await check(['not ready', 'ready']), await check(['away', 'not ready', 'ready'])], ['not ready', 'ready'])
+})
+
+test('the command waits for a node that is not ready no longer than --timeout', { timeout: 20_000 }, async () => {
+  const engine = Object.assign(new FakeEngine(), { ready: false })
+  const { code, err } = await lockstep(engine, 'cutover --link west --force --timeout 1ms'.split(' '))
+  notEqual(code, 0)
+  match(err, /Error: .*not ready/)
 })

@@ -90,8 +90,11 @@ function steering({ terminal }: CommandContext, work: (steering: Steering) => Pr
 const printNotice = ({ terminal }: CommandContext, text: string): void =>
   terminal.err(`${wrapText(text, terminal.columns())}\n`)
 
-const retryOptions = ({ terminal }: CommandContext, signal?: AbortSignal): RetryOptions => ({
-  deadlineMs: performance.now() + STALL_MS_MAX,
+const retryOptions = (
+  { terminal }: CommandContext,
+  { signal, waitMs = STALL_MS_MAX }: { readonly signal?: AbortSignal; readonly waitMs?: number | undefined },
+): RetryOptions => ({
+  deadlineMs: performance.now() + Math.min(waitMs, STALL_MS_MAX),
   signal,
   onUnavailable: error => terminal.err(`Retrying: ${error.message}\n`),
 })
@@ -108,7 +111,7 @@ function begin(
       if (isSettling && error instanceof RestFailure && error.status === 400) return undefined
       throw error
     })
-  return acrossOutages(request, retryOptions(context, signal)).catch(error => {
+  return acrossOutages(request, retryOptions(context, { signal })).catch(error => {
     const mayHaveBegun = 'The cutover may have begun. Run the command with --abort to roll it back.'
     if (error === signal.reason) throw new Interrupted(mayHaveBegun)
     if (!(error instanceof RestFailure && error.status < 500)) printNotice(context, mayHaveBegun)
@@ -133,12 +136,14 @@ async function check(
   if (options.dryRun) return { last: await lastNow(), report: await reportNow() }
   // A wrong URL fails at once.
   await context.rest.clusterId()
+  // A cutover must not begin long after the time that the operator has allowed for it.
+  const retry = retryOptions(context, { waitMs: body.timeoutMs })
   return await acrossOutages(async isSettling => {
     const last = await lastNow()
     if (last && !hasEnded(last)) return { last }
     const report = await reportNow()
     return report.ready || !isSettling ? { last, report } : undefined
-  }, retryOptions(context))
+  }, retry)
 }
 
 /** Returns the completed cutover whose result the command repeats, if any. */
