@@ -238,6 +238,7 @@ async function previewMirror({ client, cache, fence, appender }: Parts, mirror: 
     policy: appender.fillPolicy,
     mayWriteMarkers: cache.facts.mayWriteMarkers,
     brokers: Math.max(1, client.pool.brokers.length),
+    roundTripMs: await client.timeout.run(signal => client.pool.sendToAny(async to => to.roundTripMs, signal)),
     fillOffsetsPerSecond: appender.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND,
     markersPerSecond: appender.markersPerSecond ?? MARKERS_PER_SECOND,
   })

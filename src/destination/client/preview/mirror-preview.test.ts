@@ -9,6 +9,7 @@ const abilities: FillAbilities = {
   policy: { gaps: 'markers', tombstones: false },
   mayWriteMarkers: true,
   brokers: 3,
+  roundTripMs: 1,
   fillOffsetsPerSecond: 10_000_000,
   markersPerSecond: 20_000,
 }
@@ -59,6 +60,12 @@ test('the cost of gaps depends on the filler', () => {
   match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 116 days/)
   const policy = { gaps: 'markers', tombstones: true } as const
   match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 9 minutes and 3 GB/)
+})
+
+test('many small gaps take longer at a distant destination', () => {
+  const sample = { ...dense, gapOffsets: 100_000, gaps: 100_000 }
+  match(statement({ sample }), /with markers takes about 17 minutes/)
+  match(statement({ sample }, { roundTripMs: 50 }), /with markers takes about 6 hours/)
 })
 
 test('a topic with gaps cannot be exact without a filler, and one without gaps only until it has one', () => {

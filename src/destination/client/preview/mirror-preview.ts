@@ -14,20 +14,22 @@ export interface FillAbilities {
   readonly policy: FillPolicy
   readonly mayWriteMarkers: boolean
   readonly brokers: number
+  /** From this node to a broker. */
+  readonly roundTripMs: number
   /** The limits of one node at one broker. */
   readonly fillOffsetsPerSecond: number
   readonly markersPerSecond: number
 }
 
-/** Measured on Kafka 4.3 with one replica. They give the order of magnitude. */
+/** The order of magnitude on Kafka 4.3 with one replica. `npm run bench:client` measures the rates. */
 const FILLER_BYTES = 0.41
 const FILLERS_PER_CORE_SECOND = 10_000_000
 const MARKER_BYTES = 78
 const TRANSACTIONS_PER_SECOND = 100
 const TOMBSTONE_BYTES = 2.3
-/** Assumed: a gap costs four round trips of 5 ms, and tombstones are as fast as other small records. */
-const GAPS_PER_SECOND = 50
 const TOMBSTONES_PER_SECOND = 2_000_000
+/** The work of the node and the leader for a gap and the batch after it. */
+const GAP_MS = 6
 
 export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): string[] {
   const { topic, startOffsets, sample, usesLogAppendTime } = copy
@@ -73,7 +75,8 @@ function startCost(startOffsets: readonly number[], { brokers, fillOffsetsPerSec
   )
 }
 
-function gapCost({ sample, isCompacted }: PlannedCopy, { policy, brokers, markersPerSecond }: FillAbilities): string {
+function gapCost({ sample, isCompacted }: PlannedCopy, abilities: FillAbilities): string {
+  const { policy, brokers, roundTripMs, markersPerSecond } = abilities
   const { gapOffsets, gaps, largestShare } = sample
   const cost = (fillers: string, seconds: number, bytesEach: number): string =>
     `Filling about ${counted(gapOffsets)} offsets in ${counted(gaps)} offset gaps with ${fillers} takes ` +
@@ -86,7 +89,9 @@ function gapCost({ sample, isCompacted }: PlannedCopy, { policy, brokers, marker
   if (policy.gaps === 'transactions')
     return cost('empty transactions', (gapOffsets * largestShare) / TRANSACTIONS_PER_SECOND, MARKER_BYTES)
   const markerSeconds = (gapOffsets * Math.max(largestShare, 1 / brokers)) / markersPerSecond
-  return cost('markers', markerSeconds + (gaps * largestShare) / GAPS_PER_SECOND, MARKER_BYTES)
+  // Each of the two requests also waits for the followers, which are taken to be as far away as this node.
+  const gapMs = GAP_MS + (brokers > 1 ? 4 : 2) * roundTripMs
+  return cost('markers', markerSeconds + (gaps * largestShare * gapMs) / 1000, MARKER_BYTES)
 }
 
 const counted = (value: number): string => value.toLocaleString('en-US')
