@@ -45,7 +45,7 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
     keepsMirroring: true,
     blocker: /controller/i,
   },
-  { ...NODE_DOWN, detectionMs: 10_000 },
+  NODE_DOWN,
   COORDINATOR_DYING,
   {
     ...COORDINATOR_DYING,
@@ -60,6 +60,7 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
     apply: ({ cut }) => {
       for (const node of NODE_IDS) cut(node, 'source', 'refuse')
     },
+    blocker: /(source|remote cluster)[^\n]{0,200}connection refused/i,
   },
   NODES_TO_SOURCE,
   {
@@ -78,7 +79,6 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
     apply: ({ cut }, { coordinator }) => cut(coordinator, 'brokers'),
     breaks: 'node',
     disables: 'coordinator',
-    detectionMs: 10_000,
     mayBlock: [],
     blocker: unreachable('broker'),
   },
