@@ -1,3 +1,4 @@
+/** The fast merge agrees with the decoder, and declines everything else. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'

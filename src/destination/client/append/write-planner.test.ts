@@ -1,3 +1,4 @@
+/** The planner recompresses only where that saves time, and never reuses memory that a request may still need. */
 import { equal, notEqual, ok } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
