@@ -22,7 +22,12 @@ export const startClientSite = (): Promise<Site> => openSite(start)
 
 async function start(opened: Opened): Promise<Site> {
   const permissions = [...NODE_PERMISSIONS, ...APPLICATION_PERMISSIONS]
-  const clusters = await startClusters(opened, { brokers: 3, sourceBrokers: 1, permissions })
+  const clusters = await startClusters(opened, {
+    brokers: 3,
+    properties: { 'transaction.state.log.replication.factor': '3' },
+    sourceBrokers: 1,
+    permissions,
+  })
   const { paths, cluster, source, here } = clusters
   const properties = {
     ...clientNodeProperties(cluster, 'lockstep', await writeSecretKey(opened)),

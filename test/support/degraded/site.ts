@@ -81,6 +81,8 @@ interface Clusters extends Pick<Site, 'cluster' | 'source' | 'here' | 'applicati
 
 interface ClustersOptions {
   readonly brokers: NonNullable<ClusterOptions['brokers']>
+  /** Further properties of the destination. */
+  readonly properties?: Readonly<Record<string, string>>
   readonly sourceBrokers: number
   readonly permissions: readonly Acl[]
 }
@@ -97,8 +99,8 @@ export async function startClusters(opened: Opened, options: ClustersOptions): P
         ...DETECTION,
         'default.replication.factor': '3',
         'offsets.topic.replication.factor': '3',
-        'transaction.state.log.replication.factor': '3',
         'min.insync.replicas': '2',
+        ...options.properties,
       },
     }),
     KafkaCluster.start({
