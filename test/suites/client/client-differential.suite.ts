@@ -27,7 +27,7 @@ const count = chosenRounds(24)
 const WAVE_SIZE = 120
 const OWN_RETENTION = 'own-retention'
 
-/** The `lockstep.client.gap.fill` of the two nodes, by wave. In the first, partitions move between the two kinds. */
+/** The `lockstep.client.gap.fill` of the two nodes, by a wave's seed. The first pair mixes both kinds. */
 const GAP_FILLS = [
   ['markers', 'transactions'],
   ['markers', 'markers'],
@@ -59,7 +59,7 @@ describe('client mode keeps every committed record at its offset', { skip: skipW
   for (let index = 0; index * WAVE_SIZE < count; index++) {
     const first = seed + index * WAVE_SIZE
     const seeds = Array.from({ length: Math.min(WAVE_SIZE, seed + count - first) }, (_, more) => first + more)
-    const fills = GAP_FILLS[index % GAP_FILLS.length] ?? GAP_FILLS[0]
+    const fills = GAP_FILLS[Math.floor(first / WAVE_SIZE) % GAP_FILLS.length] ?? GAP_FILLS[0]
     test(`in ${seeds.length} histories from seed ${first}, with ${fills.join(' and ')} in offset gaps`, t =>
       diagnosed(async () => {
         await Promise.all(nodes.map(node => node.stop()))
