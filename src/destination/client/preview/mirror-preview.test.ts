@@ -57,9 +57,9 @@ test('the cost of start offsets is bound by the largest partition, and by the br
 
 test('the cost of gaps depends on the filler', () => {
   match(statement({ sample: sparse }), /with markers takes about 14 hours and 78 GB/)
-  match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 116 days/)
+  match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 137 days/)
   const policy = { gaps: 'markers', tombstones: true } as const
-  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 9 minutes and 3 GB/)
+  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 12 minutes and 3 GB/)
 })
 
 test('many small gaps take longer at a distant destination', () => {

@@ -25,9 +25,9 @@ export interface FillAbilities {
 const FILLER_BYTES = 0.41
 const FILLERS_PER_CORE_SECOND = 10_000_000
 const MARKER_BYTES = 78
-const TRANSACTIONS_PER_SECOND = 100
+const TRANSACTIONS_PER_SECOND = 85
 const TOMBSTONE_BYTES = 2.3
-const TOMBSTONES_PER_SECOND = 2_000_000
+const TOMBSTONES_PER_SECOND = 1_400_000
 /** The work of the node and the leader for a gap and the batch after it. */
 const GAP_MS = 6
 
