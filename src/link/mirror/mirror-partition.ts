@@ -20,7 +20,7 @@ import {
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
 import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
-import { appendBatches, FatalAppend } from './partition/append-batches.ts'
+import { appendBatches, DeferredAppend, FatalAppend } from './partition/append-batches.ts'
 import { divergenceOf, tailDivergence } from './partition/divergence-point.ts'
 import type { EpochLedger } from './partition/epoch-ledger.ts'
 import type { IncidentKind, PartitionMetrics } from './partition/partition-metrics.ts'
@@ -176,6 +176,8 @@ export class MirrorPartition implements FetchSink {
     } catch (error) {
       // The reported lag must keep growing while the mirror cannot append.
       metrics.lag.seen(batches.highWatermark, batches.receivedMs)
+      // A backlog with many offset gaps is appended in many steps, and an error may end each attempt.
+      if (log.state().logEndOffset > before.logEndOffset) this.#backoff.reset()
       return this.#notAppended(error)
     }
     this.#backoff.reset()
@@ -374,7 +376,8 @@ export class MirrorPartition implements FetchSink {
   /** Backs off after an error that may pass, such as one of the disk, the state log or the leadership. */
   #held(error: unknown): SinkDecision {
     const { metrics, logger } = this.#options
-    const retryAfterMs = this.#backoff.nextMs()
+    const limitMs = error instanceof DeferredAppend ? error.retryWithinMs : Number.POSITIVE_INFINITY
+    const retryAfterMs = Math.min(this.#backoff.nextMs(), limitMs)
     metrics.transientError = `waiting to append: ${messageOf(error)}`
     const { partition } = metrics
     logger.warn('a mirror partition cannot append', { partition, error: messageOf(error), retryAfterMs })

@@ -15,7 +15,14 @@ export const comparedAt = (comparison: LogComparison): IsolationLevel =>
   comparison === 'record' ? 'read_committed' : 'read_uncommitted'
 
 /** The engine fetches again from the log end after `retry`, and fails the mirror with the reason after `fatal`. */
-export type AppendResult = { readonly kind: 'appended' } | { readonly kind: 'retry' | 'fatal'; readonly reason: string }
+export type AppendResult =
+  | { readonly kind: 'appended' }
+  | {
+      readonly kind: 'retry' | 'fatal'
+      readonly reason: string
+      /** Limits the engine's backoff, if the log expects to accept appends again by then. */
+      readonly retryWithinMs?: number | undefined
+    }
 
 export interface Appender {
   /** The isolation level of fetches. Under read_committed, an open transaction holds the mirror back. */

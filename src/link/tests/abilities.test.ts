@@ -89,6 +89,29 @@ test('an append is repeated after retry, and fails the mirror with its reason af
   deepEqual([view().status, view().reason, log.logEndOffset], ['FAILED', 'partition 0: offset 5 was taken', 5])
 })
 
+for (const [cause, retryWithinMs, advances] of [
+  ['the log limits it', 200, false],
+  ['every attempt appends something', undefined, true],
+] as const)
+  test(`the backoff after a refused append stays short if ${cause}`, async t => {
+    const { fixture, source, log } = await mirroring(t)
+    for (let offset = 3; offset < 20; offset++) source.append(batchAt(offset, 1))
+    let attempts = 0
+    Object.defineProperty(log, 'refusal', {
+      get() {
+        attempts++
+        if (advances) log.append(batchAt(log.logEndOffset, 1))
+        return { kind: 'retry', reason: 'no lease', retryWithinMs }
+      },
+    })
+    for (let turn = 1; turn <= 8; turn++) {
+      attempts = 0
+      await fixture.mirrorAll(1)
+      ok(attempts > 0, `no append was attempted in turn ${turn}`)
+      await fixture.clock.advance(200)
+    }
+  })
+
 test('the source is fetched at the isolation level of the appender', async t => {
   const fixture = new EngineFixture()
   const open = fixture.cluster.destination.bind(fixture.cluster)

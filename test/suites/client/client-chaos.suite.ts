@@ -77,13 +77,13 @@ before(
     fixture = await opened.add(
       startClientFixture({ destinationProperties: BROKER_PROPERTIES, sourceProperties: CLEANER }),
     )
-    const { source, there, here } = fixture
+    const { source, there } = fixture
     const started = Promise.all(['node 1', 'node 2', 'node 3'].map(startNode))
     ;[nodes, load] = await Promise.all([started, ClientLoad.prepare(there, seededRandom(seed))])
     const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId }
     await eventually(() => MirrorLink.create(firstNode(), LINK, remote), WAIT)
     await Promise.all(TOPICS.map(topic => eventually(() => link().mirror(topic), WAIT)))
-    foreignWriter = new ForeignWriter(here, link)
+    foreignWriter = new ForeignWriter(fixture, link)
   }),
 )
 after(() => opened.close())

@@ -27,7 +27,8 @@ export interface ClientFaultTargets {
   readonly random: Random
 }
 
-export const SESSION_TIMEOUT_MS = 3000
+/** With a shorter one, the heartbeats on a busy machine time out so often that the nodes cannot work. */
+export const SESSION_TIMEOUT_MS = 5000
 export const REQUEST_TIMEOUT_MS = 4000
 /** A node waits for one request timeout after a lost connection. A slow machine needs the rest of it. */
 const DELAY_MS_MAX = REQUEST_TIMEOUT_MS - 1500

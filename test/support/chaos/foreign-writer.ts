@@ -7,15 +7,18 @@ import { SACRIFICED } from './client-load.ts'
 
 export type Remedy = 'mirror again' | 'delete records'
 
+const KEPT_OFFSETS = 200
 const WAIT = { intervalMs: 250 }
 
 export class ForeignWriter {
   readonly #here: TopicSide
+  readonly #there: TopicSide
   readonly #link: () => MirrorLink
   #damage: { readonly partition: number; readonly remedy: Remedy } | undefined
 
-  constructor(here: TopicSide, link: () => MirrorLink) {
+  constructor({ here, there }: { readonly here: TopicSide; readonly there: TopicSide }, link: () => MirrorLink) {
     this.#here = here
+    this.#there = there
     this.#link = link
   }
 
@@ -40,6 +43,10 @@ export class ForeignWriter {
       match(reasons, /offsets? \d+.*delete the mirror topic and mirror it again, or delete all records/)
     }, WAIT)
     if (remedy === 'mirror again') {
+      // This keeps the new copy short in a long run, and gives every partition a start offset to fill.
+      const { partitions } = await this.#there.describe(SACRIFICED)
+      const starts = partitions.map(({ logStart, lastStable }) => Math.max(logStart, lastStable - KEPT_OFFSETS))
+      await this.#there.deleteRecords(SACRIFICED, Object.fromEntries(starts.entries()))
       await this.#here.deleteTopic(SACRIFICED)
       await eventually(() => this.#link().mirror(SACRIFICED), WAIT)
     } else {

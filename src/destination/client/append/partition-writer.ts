@@ -16,9 +16,10 @@ import type { StartFill } from './start-fill.ts'
 import { damageOf, isFatal, LogDamaged, WriteRefused } from './write-failures.ts'
 import type { WritePlanner } from './write-planner.ts'
 import { MARKERS_MAX } from './write-requests.ts'
-import type { FillPolicy, FinishedLog, FinishOptions, WriterTopics } from './writer-ports.ts'
+import type { FillPolicy, FinishedLog, FinishOptions, WriterMembership, WriterTopics } from './writer-ports.ts'
 
 export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransactionsOptions {
+  readonly membership: WriterMembership
   readonly topics: WriterTopics
   readonly fillPolicy: (topicId: Uuid) => FillPolicy
   readonly startFill: StartFill
@@ -115,8 +116,17 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       })
       return { kind: 'appended' }
     } catch (error) {
-      return { kind: isFatal(error) || error instanceof BatchError ? 'fatal' : 'retry', reason: messageOf(error) }
+      const reason = messageOf(error)
+      if (isFatal(error) || error instanceof BatchError) return { kind: 'fatal', reason }
+      return { kind: 'retry', reason, retryWithinMs: this.#retryWithinMs(error) }
     }
+  }
+
+  /** With a backoff longer than a lease, a node whose leases are short would miss every one of them. */
+  #retryWithinMs(error: unknown): number | undefined {
+    const { membership } = this.#options
+    if (error instanceof MustWait) return Math.ceil(error.waitMs)
+    return membership.hasLease() ? undefined : Math.ceil(membership.leaseMs / 2)
   }
 
   /** Checks an idle log for foreign writes. Never rejects. */

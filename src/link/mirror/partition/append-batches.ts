@@ -4,6 +4,15 @@ import type { MirrorLog, MirrorLogState } from '../../ports/index.ts'
 /** Retrying cannot help, and could misplace records. */
 export class FatalAppend extends Error {}
 
+export class DeferredAppend extends Error {
+  readonly retryWithinMs: number
+
+  constructor(message: string, retryWithinMs = Number.POSITIVE_INFINITY) {
+    super(message)
+    this.retryWithinMs = retryWithinMs
+  }
+}
+
 /** Rejects unless the log was still in the `expected` state, and has taken the batches. */
 export async function appendBatches(
   log: MirrorLog,
@@ -16,5 +25,6 @@ export async function appendBatches(
     leaderEpoch: expected.leaderEpoch,
     nextOffset,
   })
-  if (result.kind !== 'appended') throw new (result.kind === 'fatal' ? FatalAppend : Error)(result.reason)
+  if (result.kind === 'fatal') throw new FatalAppend(result.reason)
+  if (result.kind === 'retry') throw new DeferredAppend(result.reason, result.retryWithinMs)
 }
