@@ -19,6 +19,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly reasonKind?: 'audit' | 'fill' | 'min-isr' | undefined
   /** The age of the oldest mirrored record that no Kafka broker has. */
   readonly unreplicatedMs?: number | undefined
+  /** The time since the mirror last had every record before an open transaction of the source. */
+  readonly sinceHeldBackMs?: number | undefined
   /** Why the high watermark cannot advance. */
   readonly commitBlocker?: string | undefined
   /** The rate limit that keeps the partition behind its source. */

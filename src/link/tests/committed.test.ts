@@ -70,6 +70,7 @@ async function mirroring(t: TestContext, { isCompacted = false } = {}) {
       appender: { ...destination.appender, isolation: 'read_committed', comparison: 'record', open },
     }
   }
+  cluster.defaultConfigs.set('delete.retention.ms', '86400000')
   const topic = fixture.source.addTopic('orders', 1)
   if (isCompacted) topic.configs.set('cleanup.policy', { value: 'compact', overridden: true })
   topic.configs.set('delete.retention.ms', { value: '10000', overridden: true })
@@ -169,6 +170,24 @@ test('an open transaction holds the mirror back, counts as lag, and is what a pr
   await fixture.clock.advance(600)
   await fixture.settle()
   deepEqual([view().status, contents(), log.logEndOffset], ['STOPPED', '0:a=1 2:c=1', 4])
+})
+
+test('tombstones behind an open transaction are at risk only from the time when it ends', async t => {
+  const { fixture, faults, source, view } = await mirroring(t, { isCompacted: true })
+  const isAtRiskAfter = async (seconds: number): Promise<boolean> => {
+    for (let second = 0; second < seconds; second++) {
+      await fixture.clock.advance(1000)
+      await fixture.mirrorAll(1)
+    }
+    return view().health.reasons.some(({ code }) => code === 'TOMBSTONES_AT_RISK')
+  }
+  source.append(data(0, 'a=1'), data(1, 'b=1', inTransaction), data(2, 'a='))
+  source.openSince = 1
+  equal(await isAtRiskAfter(20), false)
+  source.append(marker(3, 'commit'))
+  source.openSince = undefined
+  faults.fails = () => true
+  deepEqual([await isAtRiskAfter(2), await isAtRiskAfter(4)], [false, true])
 })
 
 const lostTombstones = {

@@ -94,6 +94,7 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       reasonKind: _kind,
       unreplicatedMs: _waited,
       limitedBy: _limit,
+      sinceHeldBackMs: _held,
       commitBlocker,
       ...shown
     } = report

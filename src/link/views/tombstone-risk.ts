@@ -2,6 +2,7 @@
 
 import { compactionOf } from '../mirror/gaps/compaction.ts'
 import { uncheckedGapsWarning } from '../mirror/gaps/gap-checkpoint.ts'
+import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { LagParts, Live } from './lag-view.ts'
@@ -17,6 +18,10 @@ function deleteRetentionMsOf({ destination }: LagParts, record: MirrorRecord): n
   return isCompacted ? deleteRetentionMs : undefined
 }
 
+/** Kafka does not clean beyond the last stable offset, so the wait for an open transaction puts nothing at risk. */
+const exposedMs = ({ lagMs, behindMs, sinceHeldBackMs }: PartitionProgress): number =>
+  Math.min(lagMs ?? behindMs ?? 0, sinceHeldBackMs ?? Number.POSITIVE_INFINITY)
+
 /** The mirror's lag in time, divided by its delete.retention.ms. */
 export function deleteRetentionRatio(context: LagParts, record: MirrorRecord, live: Live): number | undefined {
   const retentionMs = deleteRetentionMsOf(context, record)
@@ -24,10 +29,7 @@ export function deleteRetentionRatio(context: LagParts, record: MirrorRecord, li
   // The measured lag does not survive a restart. The time of a state change does.
   const haltedMs =
     record.state === 'PAUSED' || record.state === 'FAILED' ? context.clock.nowMs() - record.stateTimeMs : 0
-  const lagMs = live.partitions.reduce(
-    (most, { report }) => Math.max(most, report?.lagMs ?? report?.behindMs ?? 0),
-    haltedMs,
-  )
+  const lagMs = live.partitions.reduce((most, { report }) => Math.max(most, report ? exposedMs(report) : 0), haltedMs)
   return lagMs / Math.max(retentionMs, retentionMsMin)
 }
 

@@ -41,6 +41,7 @@ export type PartitionProgress = Pick<
   | 'lagMs'
   | 'behindMs'
   | 'stableLag'
+  | 'sinceHeldBackMs'
   | 'unreplicatedMs'
   | 'commitBlocker'
   | 'limitedBy'
@@ -80,6 +81,8 @@ export class PartitionMetrics {
   #lastStableOffset: number | undefined
   /** The responses in which an open transaction at this offset has kept the source from returning more. */
   #heldBack: { readonly offset: number; readonly sinceMs: number; readonly lastMs: number } | undefined
+  /** The time of the last such response, even if the transaction has ended since. */
+  #heldBackAtMs: number | undefined
   readonly #brokers: BrokerProgress | undefined
   readonly #bindingLimit: (() => RateLimit | undefined) | undefined
   readonly #replication = new ReplicationClock()
@@ -152,6 +155,7 @@ export class PartitionMetrics {
     const { lastStableOffset: offset, receivedMs: lastMs } = response
     const sinceMs = this.#heldBack?.offset === offset ? this.#heldBack.sinceMs : lastMs
     this.#heldBack = response.isHeldBack ? { offset, sinceMs, lastMs } : undefined
+    if (response.isHeldBack) this.#heldBackAtMs = lastMs
     this.lag.seen(response.highWatermark, response.receivedMs)
     const log = this.logState()
     this.lag.reached(log?.underMinIsr ? log.highWatermark : response.logEndOffset)
@@ -224,6 +228,7 @@ export class PartitionMetrics {
       lagMs,
       behindMs: lagMs === null && this.#startedAtMs !== undefined ? boundMs : undefined,
       stableLag: end === undefined || stable === undefined ? null : Math.max(0, stable - end),
+      sinceHeldBackMs: this.#heldBackAtMs === undefined ? undefined : Math.round(atMs - this.#heldBackAtMs),
       unreplicatedMs,
       commitBlocker: this.#brokers?.commitBlocker(),
       limitedBy: this.#limitedBy(log),
