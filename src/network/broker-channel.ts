@@ -144,6 +144,11 @@ export class BrokerChannel {
     return promise
   }
 
+  /** The broker reads no request before this monotonic time, so the timeouts begin then. */
+  suspendTimeouts(untilMs: number): void {
+    this.#pending.suspendUntil(untilMs)
+  }
+
   /** Takes back the memory of an answer that nobody looks at any more. */
   release(response: Buffer): void {
     this.#frames?.give(response)

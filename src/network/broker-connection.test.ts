@@ -6,6 +6,7 @@ import { systemClock } from '../core/clock.ts'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
 import { silentLogger } from '../core/logger.ts'
 import { ErrorCode } from '../protocol/errors.ts'
+import { ProduceApi, ProduceResponse } from '../protocol/messages/00-produce.ts'
 import { FetchApi, FetchResponse } from '../protocol/messages/01-fetch.ts'
 import { MetadataApi, MetadataRequest, MetadataResponse } from '../protocol/messages/03-metadata.ts'
 import { ApiVersionsResponse } from '../protocol/messages/18-api-versions.ts'
@@ -16,6 +17,7 @@ import { startRaw } from './fakes/raw-server.ts'
 import type { RequestHandler } from './request-handler.ts'
 import { listen } from './server-listener.ts'
 
+const PRODUCE = 0
 const FETCH = 1
 const METADATA = 3
 const API_VERSIONS = 18
@@ -47,7 +49,9 @@ async function start(t: TestContext, handler: RequestHandler, settings: Partial<
     name: 'PLAINTEXT',
     maxRequestBytes: 1 << 20,
     idleTimeoutMs: 60_000,
-    served: new Map([FETCH, METADATA, API_VERSIONS].map(key => [key, { min: 0, max: key === API_VERSIONS ? 4 : 13 }])),
+    served: new Map(
+      [PRODUCE, FETCH, METADATA, API_VERSIONS].map(key => [key, { min: 0, max: key === API_VERSIONS ? 4 : 13 }]),
+    ),
     handler: responding(handler),
     clock: systemClock,
     logger: silentLogger,
@@ -186,6 +190,21 @@ test('a request without an answer closes the connection and fails what waits beh
   await Promise.all(responses)
   assert.equal(connection.isOpen, false)
   assert.match(String(await connection.closed), /no response/)
+})
+
+test('the timeout of a request behind a throttled Produce begins when the throttle ends', async t => {
+  const clock = new ManualClock()
+  const throttled = [ProduceResponse.encode({ responses: [], throttleTimeMs: 5000 }, 9)]
+  const handler: RequestHandler = async ({ apiKey }) => (apiKey === PRODUCE ? throttled : new Promise(() => {}))
+  const { connection } = await start(t, handler, { clock, requestTimeoutMs: 1000 })
+  const produced = connection.send(ProduceApi, { acks: -1, timeoutMs: 500, topicData: [] }, { version: 9 })
+  const behind = assert.rejects(connection.send(MetadataApi, { topics: [] }), kind('timeout', /no response/))
+  await produced
+  assert.equal(connection.mutedUntilMs, clock.monotonicMs() + 5000)
+  await clock.advance(5999)
+  assert.equal(connection.isOpen, true)
+  await clock.advance(1)
+  await behind
 })
 
 test('a request that its caller gives up leaves the connection usable', async t => {

@@ -7,6 +7,7 @@ import type { Deadline } from '../core/deadline.ts'
 import { messageOf } from '../core/errors.ts'
 import { version } from '../core/version.ts'
 import { apiOf } from '../protocol/api-registry.ts'
+import { ProduceApi, type ProduceResponse } from '../protocol/messages/00-produce.ts'
 import { type BrokerApis, negotiateVersions } from './api-negotiation.ts'
 import { BrokerChannel, type ChannelOptions } from './broker-channel.ts'
 import { ConnectionError } from './connection-error.ts'
@@ -70,6 +71,7 @@ export class BrokerConnection {
   /** Of the last request, or the last answer (monotonic). */
   #usedMs: number
   #fastestMs: number | undefined
+  #mutedUntilMs = Number.NEGATIVE_INFINITY
 
   private constructor(
     channel: BrokerChannel,
@@ -129,6 +131,11 @@ export class BrokerConnection {
     return this.#fastestMs ?? 0
   }
 
+  /** The monotonic time until which the broker reads no request, because a produce quota was exceeded (KIP-219). */
+  get mutedUntilMs(): number {
+    return this.#mutedUntilMs
+  }
+
   /** Requests sent and not answered. */
   get pendingCount(): number {
     return this.#channel.pendingCount
@@ -178,6 +185,7 @@ export class BrokerConnection {
     this.#onResponse?.(name, this.#usedMs - sentMs)
     try {
       const response = api.response.decode(result, version)
+      if (apiKey === ProduceApi.key) this.#throttled((response as ProduceResponse).throttleTimeMs)
       return { version, response, release: () => this.#channel.release(result) }
     } catch (error) {
       const what = `the response from ${this.#channel.peer} to ${name} version ${version} cannot be decoded`
@@ -188,6 +196,13 @@ export class BrokerConnection {
   /** Closes at once; what waits is rejected with kind closed. */
   close(): void {
     this.#channel.close()
+  }
+
+  /** A timeout would not withdraw a request: the broker reads what it has received even after a reset. */
+  #throttled(throttleTimeMs: number): void {
+    if (throttleTimeMs <= 0) return
+    this.#mutedUntilMs = this.#clock.monotonicMs() + throttleTimeMs
+    this.#channel.suspendTimeouts(this.#mutedUntilMs)
   }
 
   #noVersion<Q, R>(api: CallableApi<Q, R>): ConnectionError {

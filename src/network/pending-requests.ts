@@ -44,7 +44,12 @@ export class PendingRequests {
 
   /** Part of a response arrived. On a thin line, a retry would discard it and then time out in the same way. */
   progressed(): void {
-    this.#progressMs = this.#clock.monotonicMs()
+    this.suspendUntil(this.#clock.monotonicMs())
+  }
+
+  /** No timeout begins before this monotonic time. */
+  suspendUntil(atMs: number): void {
+    this.#progressMs = Math.max(this.#progressMs, atMs)
   }
 
   /** The caller does not want the answer any more. */

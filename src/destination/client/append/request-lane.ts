@@ -3,7 +3,8 @@
  * writes of a partition are appended in the order of the calls. Nothing is ever sent twice.
  */
 import type { Connection } from '../../../client/shared-requests.ts'
-import type { Deadline } from '../../../core/deadline.ts'
+import { type Clock, sleep } from '../../../core/clock.ts'
+import { Deadline } from '../../../core/deadline.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { WriteConnection } from './writer-ports.ts'
 
@@ -21,6 +22,20 @@ export interface LaneApi<Item, Result> {
   send(connection: Connection, items: readonly Item[], sendBy: Deadline): Promise<(item: Item) => Result>
 }
 
+export interface LaneTiming {
+  readonly clock: Clock
+  readonly requestTimeoutMs: number
+}
+
+/**
+ * For this long after a quota has throttled it, a lane sends one small request at a time. A request that waited in a
+ * muted connection could outlive its permit, and large ones would prolong the throttle of the principal's other writes.
+ */
+const CAUTION_MS = 60_000
+const CAUTIOUS_SIZE_SHARE = 1 / 16
+/** A lane that waits for a throttle notices a close within this time. */
+const MUTED_POLL_MS = 250
+
 interface Call<Item, Result> {
   readonly item: Item
   readonly permit: () => void
@@ -31,17 +46,18 @@ interface Call<Item, Result> {
 export class RequestLane<Item, Result> {
   readonly #api: LaneApi<Item, Result>
   readonly #connect: () => Promise<WriteConnection>
-  readonly #newDeadline: () => Deadline
+  readonly #timing: LaneTiming
   #connection: WriteConnection | undefined
   #queued: Call<Item, Result>[] = []
   #inFlight = 0
+  #mutedUntilMs = Number.NEGATIVE_INFINITY
   #isSending = false
   #isClosed = false
 
-  constructor(api: LaneApi<Item, Result>, connect: () => Promise<WriteConnection>, newDeadline: () => Deadline) {
+  constructor(api: LaneApi<Item, Result>, connect: () => Promise<WriteConnection>, timing: LaneTiming) {
     this.#api = api
     this.#connect = connect
-    this.#newDeadline = newDeadline
+    this.#timing = timing
   }
 
   /**
@@ -59,16 +75,22 @@ export class RequestLane<Item, Result> {
     this.#connection?.close()
   }
 
+  get #isCautious(): boolean {
+    return this.#timing.clock.monotonicMs() < this.#mutedUntilMs + CAUTION_MS
+  }
+
   async #sendQueued(): Promise<void> {
     if (this.#isSending || this.#queued.length === 0) return
     this.#isSending = true
     // The calls of this turn of the event loop share a request.
     await new Promise(resolve => queueMicrotask(() => process.nextTick(resolve)))
     try {
-      while (this.#queued.length > 0 && this.#inFlight < this.#api.inFlightMax) {
+      while (this.#queued.length > 0 && this.#inFlight < (this.#isCautious ? 1 : this.#api.inFlightMax)) {
         const connection = this.#connection
+        const mutedMs = this.#mutedUntilMs - this.#timing.clock.monotonicMs()
         if (this.#isClosed) throw new Error('the node is stopping')
-        if (!connection?.isOpen) await this.#reconnect()
+        if (mutedMs > 0) await sleep(this.#timing.clock, Math.min(mutedMs, MUTED_POLL_MS))
+        else if (!connection?.isOpen) await this.#reconnect()
         // A request that waited for a re-authentication inside `send` could outlive its permit.
         else if (connection.renewal) await connection.renewal
         else void this.#send(connection)
@@ -86,7 +108,8 @@ export class RequestLane<Item, Result> {
   }
 
   #takeRequest(): Call<Item, Result>[] {
-    const { keyOf, sizeOf, sizeMax } = this.#api
+    const { keyOf, sizeOf } = this.#api
+    const sizeMax = this.#api.sizeMax * (this.#isCautious ? CAUTIOUS_SIZE_SHARE : 1)
     const taken: Call<Item, Result>[] = []
     const keys = new Set<string>()
     let size = 0
@@ -107,9 +130,9 @@ export class RequestLane<Item, Result> {
     return taken
   }
 
-  async #send(connection: Connection): Promise<void> {
+  async #send(connection: WriteConnection): Promise<void> {
     // The deadline begins before the permits, so that it also covers a freeze between a permit and the socket.
-    const sendBy = this.#newDeadline()
+    const sendBy = new Deadline(this.#timing.clock, this.#timing.requestTimeoutMs)
     const calls = this.#takeRequest()
     if (calls.length === 0) return
     this.#inFlight++
@@ -117,6 +140,7 @@ export class RequestLane<Item, Result> {
     const resultOf = await this.#api.send(connection, items, sendBy).catch(error => () => {
       throw error
     })
+    this.#mutedUntilMs = Math.max(this.#mutedUntilMs, connection.mutedUntilMs)
     for (const { item, resolve, reject } of calls) {
       try {
         resolve(resultOf(item))

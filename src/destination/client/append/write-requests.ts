@@ -1,7 +1,6 @@
 /** The requests that change a partition's log, each on connections of its own to the leader. */
 import { BrokerError, checked } from '../../../client/broker-error.ts'
 import type { Clock } from '../../../core/clock.ts'
-import { Deadline } from '../../../core/deadline.ts'
 import { offsetFromWire, offsetToWire } from '../../../core/offset.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
@@ -9,7 +8,7 @@ import { ProduceApi } from '../../../protocol/messages/00-produce.ts'
 import { DeleteRecordsApi } from '../../../protocol/messages/21-delete-records.ts'
 import { WriteTxnMarkersApi } from '../../../protocol/messages/27-write-txn-markers.ts'
 import { type MarkedLog, readMarked } from './marker-check.ts'
-import { type LaneApi, RequestLane } from './request-lane.ts'
+import { type LaneApi, type LaneTiming, RequestLane } from './request-lane.ts'
 import type { Route, WriterClient } from './writer-ports.ts'
 
 /** A partition at its leader. */
@@ -134,7 +133,7 @@ const deleteRecords = (timeoutMs: number): LaneApi<Write<{ offset: number }>, nu
 /** The methods take the `permit` of `RequestLane.call`, and reject as it does. */
 export class WriteRequests {
   readonly #client: WriterClient
-  readonly #newDeadline: () => Deadline
+  readonly #timing: LaneTiming
   readonly #opened: { close(): void }[] = []
   readonly #produce
   readonly #markers
@@ -146,7 +145,7 @@ export class WriteRequests {
     // The broker should respond before the connection gives up, because a lost response costs a long wait.
     const timeoutMs = Math.ceil(requestTimeoutMs / 2)
     this.#client = client
-    this.#newDeadline = () => new Deadline(clock, requestTimeoutMs)
+    this.#timing = { clock, requestTimeoutMs }
     this.#produce = this.#lanes(produce(timeoutMs))
     this.#markers = this.#lanes(writeMarkers)
     this.#deletes = this.#lanes(deleteRecords(timeoutMs))
@@ -179,7 +178,7 @@ export class WriteRequests {
       const key = `${brokerId} ${index}`
       let lane = lanes.get(key)
       if (!lane) {
-        lane = new RequestLane(api, () => this.#client.pool.connectTo(brokerId), this.#newDeadline)
+        lane = new RequestLane(api, () => this.#client.pool.connectTo(brokerId), this.#timing)
         lanes.set(key, lane)
         this.#opened.push(lane)
         if (this.#isClosed) lane.close()

@@ -8,6 +8,7 @@ import type { Membership, Store } from '../members/members.ts'
 export interface WriteConnection extends Connection {
   readonly isOpen: boolean
   readonly renewal: Promise<void> | undefined
+  readonly mutedUntilMs: number
   close(): void
 }
 

@@ -110,6 +110,7 @@ export class FakeKafka {
     const connection = {
       isOpen: true,
       renewal: undefined,
+      mutedUntilMs: Number.NEGATIVE_INFINITY,
       versionFor: (key: number) => this.#handlers.get(key)?.version,
       close: () => {
         connection.isOpen = false
