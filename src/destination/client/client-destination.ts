@@ -7,6 +7,7 @@ import type { Random } from '../../core/random.ts'
 import { SourceError } from '../../core/source-error.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { type DestinationAdapter, MirrorLogConflict, type NodeLog, type PlannedMirror } from '../../link/ports/index.ts'
+import { missingPermission } from '../../metadata/missing-permission.ts'
 import {
   type AppenderOptions,
   FILL_OFFSETS_PER_SECOND,
@@ -17,6 +18,7 @@ import type { ClientAppender, FillPolicy, WriterTopics } from './append/writer-p
 import { ClusterCache } from './cache/cluster-cache.ts'
 import { controllerCheck } from './cache/controller-check.ts'
 import { StateBrokers } from './cache/state-brokers.ts'
+import { type TopicPermissions, topicPermissions } from './cache/topic-permissions.ts'
 import { ChangesInFlight, type SendChange } from './changes-in-flight.ts'
 import { clientGroups } from './client-groups.ts'
 import { ClientFence } from './fence/client-fence.ts'
@@ -62,7 +64,11 @@ export interface ClientDestination extends DestinationAdapter {
 interface Parts extends ClientDestinationOptions {
   readonly cache: ClusterCache
   readonly fence: ClientFence
+  readonly missingOn: TopicPermissions
 }
+
+/** The validation of the topic covers CREATE. */
+const MIRROR_OPERATIONS = ['READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'] as const
 
 /** Resolves when the cluster's topics, configs and ACLs are in memory. */
 export async function openClientDestination(options: ClientDestinationOptions): Promise<ClientDestination> {
@@ -85,7 +91,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     logger,
   })
   const fence = new ClientFence({ cache, store, principal, likelyPrincipals, allowsIfNoAcl })
-  const parts = { ...options, cache, fence }
+  const parts = { ...options, cache, fence, missingOn: topicPermissions(client) }
   const topics = writerTopics(parts)
   const fillPolicy = (): FillPolicy => options.appender.fillPolicy
   const appender = openAppender({ ...options.appender, client, membership, store, topics, fillPolicy, clock, logger })
@@ -147,7 +153,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     openNodeLog: openLog,
     openLog,
     appender,
-    handOver: clientHandOver({ cache, appender, calls, fence, controllerFault: controllerCheck(client, clock) }),
+    handOver: clientHandOver({ cache, appender, calls, fence, releaseFault: releaseCheck(parts) }),
     fence,
     // A cluster that does not respond shows in `staleReason`.
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
@@ -221,11 +227,30 @@ function logOpener(
   }
 }
 
-async function previewMirror({ client, cache, fence, appender }: Parts, mirror: PlannedMirror): Promise<string[]> {
+/** Only the controller can remove a fence, and only for a principal that may change its configs and ACLs. */
+function releaseCheck({ client, clock, cache, fence, missingOn }: Parts): (id: Uuid) => Promise<string | undefined> {
+  const controllerFault = controllerCheck(client, clock)
+  return async topicId => {
+    const fault = await controllerFault()
+    if (fault !== undefined) return fault
+    const { name } = cache.requireTopic(topicId)
+    const missing = await missingOn(name, ['ALTER_CONFIGS'])
+    const keepsAcls = !cache.facts.mayAlterAcls && fence.deniedWriters(name).length > 0
+    const cause = missing[0] ?? (keepsAcls ? missingPermission({ operation: 'ALTER', resource: 'CLUSTER' }) : undefined)
+    return cause && `the write fence cannot be removed, because ${cause}`
+  }
+}
+
+async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<string[]> {
+  const { client, cache, fence, appender, missingOn } = parts
   const { topic, configs, source } = mirror
   const weakness = fence.acls.weakness(topic)
   const unfenced = `Clients can write to "${topic}", because ${weakness}. A foreign write fails the mirror.`
-  const warnings = weakness === undefined ? [] : [unfenced]
+  const missing = await missingOn(topic, MIRROR_OPERATIONS)
+  const warnings = [
+    ...missing.map(cause => `Mirroring "${topic}" can stall, because ${cause}`),
+    ...(weakness === undefined ? [] : [unfenced]),
+  ]
   if (!source) return warnings
   const copy = {
     topic,

@@ -10,7 +10,13 @@ import type { SendChange } from '../changes-in-flight.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
 import { AclCache } from './acl-cache.ts'
-import { type ClusterFacts, type ClusterFactsOptions, readClusterFacts } from './cluster-facts.ts'
+import { sendToAny } from './admin-requests.ts'
+import {
+  type ClusterFacts,
+  type ClusterFactsOptions,
+  readClusterFacts,
+  readClusterPermissions,
+} from './cluster-facts.ts'
 import { ConfigCache } from './config-cache.ts'
 import { Propagation } from './propagation.ts'
 import { TopicCache } from './topic-cache.ts'
@@ -151,11 +157,13 @@ export class ClusterCache {
   }
 
   async poll(): Promise<void> {
-    const { clock } = this.#options
+    const { client, clock } = this.#options
     const remembered = this.#remembered.keys().flatMap(topicId => this.#rememberedTopic(topicId as Uuid) ?? [])
     await this.topics.poll(remembered)
     const reconfigured = await this.configs.poll(this.topics.all())
-    const disturbed = (await this.acls.poll()) ? remembered.map(({ topicId }) => topicId) : reconfigured
+    const haveAclsChanged = await this.acls.poll()
+    if (haveAclsChanged) this.#facts = { ...this.#facts, ...(await sendToAny(client, readClusterPermissions)) }
+    const disturbed = haveAclsChanged ? remembered.map(({ topicId }) => topicId) : reconfigured
     if (disturbed.length > 0) this.#listener?.onDisturbed(disturbed)
     this.#polledAtMs = clock.monotonicMs()
     if (this.#polledAtMs - this.#factsAtMs >= FACTS_MS) {

@@ -40,7 +40,8 @@ export interface ClusterFactsOptions {
 
 type DescribedConfig = DescribeConfigsResponse['results'][number]['configs'][number]
 
-const OPERATIONS_OMITTED = -2147483648
+/** What a broker returns for the authorized operations if it does not report them. */
+export const OPERATIONS_OMITTED = -2147483648
 
 /** The defaults are read from `referenceTopic`, because broker configs need a permission on the cluster. */
 export async function readClusterFacts({ client, clock, referenceTopic }: ClusterFactsOptions): Promise<ClusterFacts> {
@@ -49,16 +50,24 @@ export async function readClusterFacts({ client, clock, referenceTopic }: Cluste
   if (described.length === 0) described.push(await sendToAny(client, to => describeTopic(to, referenceTopic)))
   const overrides = described.flat().filter(({ configSource }) => configSource === ConfigSource.DYNAMIC_TOPIC)
   return await sendToAny(client, async to => {
-    const may = await readPermissions(to)
     return {
       defaults: described.map(configs => new Map(configs.map(config => [config.name, inheritedValue(config)]))),
       uncertainDefaults: new Set(overrides.map(({ name }) => name)),
       hasShareGroups: await hasShareGroups(to),
       scramUsers: await readScramUsers(to),
-      mayAlterAcls: may(AclOperation.ALTER),
-      mayWriteMarkers: supports(to, WriteTxnMarkersApi) && [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].some(may),
+      ...(await readClusterPermissions(to)),
     }
   })
+}
+
+export async function readClusterPermissions(
+  to: Connection,
+): Promise<Pick<ClusterFacts, 'mayAlterAcls' | 'mayWriteMarkers'>> {
+  const may = await readPermissions(to)
+  return {
+    mayAlterAcls: may(AclOperation.ALTER),
+    mayWriteMarkers: supports(to, WriteTxnMarkersApi) && [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].some(may),
+  }
 }
 
 const supports = (connection: Connection, { key }: { readonly key: number }): boolean =>

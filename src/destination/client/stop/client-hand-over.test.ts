@@ -68,7 +68,7 @@ test('all fillers block a promote, and tombstones refuse a failover', async () =
     appender: { openForReading: unused, visibleFillers: async (_topicId, partition) => fillers[partition] },
     calls: { finish: unused, awaitSilentNodes: unused },
     fence: { release: unused },
-    controllerFault: async () => undefined,
+    releaseFault: async () => undefined,
   })
   equal(await handOver.refusal?.(ZERO_UUID), undefined)
   fillers[2] = { kind: 'tombstones', endOffset: 7 }

@@ -16,8 +16,8 @@ export interface ClientHandOverOptions {
   readonly appender: Pick<ClientAppender, 'openForReading' | 'visibleFillers'>
   readonly calls: Pick<FinishCalls, 'finish' | 'awaitSilentNodes'>
   readonly fence: Pick<ClientFence, 'release'>
-  /** Why the controller, which alone can remove the fence, cannot do so now. */
-  readonly controllerFault: () => Promise<string | undefined>
+  /** Why the topic's fence cannot be removed now. */
+  readonly releaseFault: (topicId: Uuid) => Promise<string | undefined>
 }
 
 const REMOVE_TOMBSTONES =
@@ -31,7 +31,7 @@ const fillerText = ({ kind, endOffset }: VisibleFillers): string =>
 export function clientHandOver(options: ClientHandOverOptions): HandOver & HandOverPreviews {
   return {
     async preview(topicId) {
-      const [fillers, fault] = await Promise.all([fillersOf(options, topicId), options.controllerFault()])
+      const [fillers, fault] = await Promise.all([fillersOf(options, topicId), options.releaseFault(topicId)])
       const blockers = new Map(fillers.map(([partition, found]) => [partition, fillerText(found)]))
       if (fault !== undefined) for (const partition of partitionsOf(options, topicId)) blockers.set(partition, fault)
       return { blockers, warnings: [] }

@@ -2,7 +2,8 @@
 import { checked } from '../../../client/broker-error.ts'
 import { findCoordinators } from '../../../client/group-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { AclOperation, type AclOperationName } from '../../../metadata/authorizer.ts'
+import { deniedOperations } from '../../../destination/client/cache/topic-permissions.ts'
+import type { AclOperationName } from '../../../metadata/authorizer.ts'
 import { isRefusal, type NeededPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi } from '../../../protocol/messages/03-metadata.ts'
@@ -12,8 +13,6 @@ import { EndTxnApi } from '../../../protocol/messages/26-end-txn.ts'
 import { send } from '../send-request.ts'
 import { retrying } from './scratch-topic.ts'
 
-/** What a broker returns for the authorized operations if it does not report them. */
-const NOT_REPORTED = -2147483648
 const TRANSACTION_KEY = 1
 
 /** The topic need not exist. */
@@ -24,9 +23,7 @@ export async function missingOnTopic(
 ): Promise<NeededPermission[]> {
   const request = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
   const [topic] = (await send(client, MetadataApi, request)).topics
-  const allowed = topic && !isRefusal(topic.errorCode) ? topic.topicAuthorizedOperations : 0
-  if (allowed === NOT_REPORTED) return []
-  const lacking = operations.filter(operation => (allowed & (1 << AclOperation[operation])) === 0)
+  const lacking = deniedOperations(topic, operations)
   const needsNoCreate =
     lacking.includes('CREATE') && (topic?.errorCode === ErrorCode.NONE || (await mayCreate(client, name)))
   return lacking
