@@ -151,6 +151,11 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
     overriddenConfigs: destination.fence?.overriddenConfigs ?? new Set(),
     otherOwnTopics: new Set([clientStateTopicName, clientInboxTopicName, settings.client.statusTopic]),
   })
+  const intendedOf = (name: string) => {
+    const topic = destination.topic(name)
+    const overrides = topic && engine.fences.trueConfigs(topic.topicId)
+    return overrides && { overrides, defaultOf: (key: string) => destination.defaultTopicConfig(key) }
+  }
   const nodes = () => {
     const own = { version, restUrl: advertisedUrl(settings.rest, restUrl) }
     return withOtherNodesHealth(clientNodes(parts, own), nodeId, forwarding)
@@ -165,7 +170,7 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
         tunnels,
         version,
         guarantee: CLIENT_MODE_GUARANTEE,
-        cluster: new ClientClusterAdmin({ client, clusterId, writeGate }),
+        cluster: new ClientClusterAdmin({ client, clusterId, writeGate, intendedOf }),
         groups: new ClientGroupAdmin(client),
         acls: clientAclAdmin(client),
         nodes: { nodes, unregister: refuseUnregister },

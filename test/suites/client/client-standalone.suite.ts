@@ -220,7 +220,8 @@ test('two nodes mirror transactions from a start offset, one is killed, and the 
   )
   match(await run('mirror create orders --link west --dry-run'), /Nothing was changed/)
   await rejects(destination.rest.call('GET', '/topics/orders'), /404/)
-  await run('mirror create orders --link west')
+  await run('mirror create orders --link west --config compression.type=zstd')
+  match(await run('export'), /topic: orders\s+configs:\s+compression.type: zstd\n/)
   // Until then, consumers would read the fillers below the start offset.
   await eventually(async () => match(await run('mirror describe orders --link west'), / 0 +0 +12\n/))
   await read(destination, { topic: 'orders', count: 13, readUncommitted: false })

@@ -23,12 +23,15 @@ import type {
 import { gateRefusal } from '../../rest/kafka-refusal.ts'
 import { configView } from '../../rest-cluster-admin.ts'
 import { send, type Target } from '../send-request.ts'
+import { asIntended, type IntendedConfigs } from './intended-configs.ts'
 import { forRest, succeeded } from './rest-errors.ts'
 
 export interface ClientClusterOptions {
   readonly client: KafkaClient
   readonly clusterId: string
   readonly writeGate: WriteGate
+  /** Undefined unless the topic is a fenced mirror. */
+  readonly intendedOf: (topic: string) => IntendedConfigs | undefined
 }
 
 interface Validation {
@@ -75,8 +78,10 @@ export class ClientClusterAdmin implements ClusterAdmin {
     return (await this.#metadata([{ name }]))[0]
   }
 
-  topicConfigs(name: string): Promise<ConfigView[]> {
-    return this.#configs(ConfigResourceType.TOPIC, name)
+  async topicConfigs(name: string): Promise<ConfigView[]> {
+    const configs = await this.#configs(ConfigResourceType.TOPIC, name)
+    const intended = this.#options.intendedOf(name)
+    return intended ? configs.map(config => asIntended(config, intended)) : configs
   }
 
   /** Kafka reports the defaults only for a topic that could be created, so this validates an unused name. */
