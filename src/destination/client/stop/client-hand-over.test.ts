@@ -61,11 +61,14 @@ test('a node that does not respond is waited for until it has left the group', a
   equal((await timed(calls.awaitSilentNodes()))[1], 3)
 })
 
-test('all fillers block a promote, and tombstones refuse a failover', async () => {
+test('all fillers block a promote, tombstones refuse a failover, and a fill ends at its start offset', async () => {
   const fillers: (VisibleFillers | undefined)[] = [undefined, { kind: 'start-offset', endOffset: 9 }, undefined]
   const handOver = clientHandOver({
     cache: { requireTopic: topicId => ({ name: 'orders', topicId, partitions: 3 }) },
-    appender: { openForReading: unused, visibleFillers: async (_topicId, partition) => fillers[partition] },
+    appender: {
+      openForReading: async () => ({}) as never,
+      visibleFillers: async (_topicId, partition) => fillers[partition],
+    },
     calls: { finish: unused, awaitSilentNodes: unused },
     fence: { release: unused },
     releaseFault: async () => undefined,
@@ -74,6 +77,11 @@ test('all fillers block a promote, and tombstones refuse a failover', async () =
   fillers[2] = { kind: 'tombstones', endOffset: 7 }
   match((await handOver.refusal?.(ZERO_UUID)) ?? '', /filler tombstones.* in partition 2\. Wait until compaction/)
   deepEqual([...(await handOver.preview(ZERO_UUID, 'promote')).blockers.keys()], [1, 2])
+  const { logs } = await handOver.previewLogs(ZERO_UUID, [0, 1, 2])
+  deepEqual(
+    logs.map(({ mirroredEnd }) => mirroredEnd),
+    [undefined, 9, undefined],
+  )
 })
 
 test('the bytes at risk are those that are older or larger than the limits', async t => {

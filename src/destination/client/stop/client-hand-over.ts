@@ -37,7 +37,12 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
       return { blockers, warnings: [] }
     },
     refusal: topicId => tombstonesOf(options, topicId).then(text => text && `${text}. ${REMOVE_TOMBSTONES}`),
-    previewLogs: async (topicId, partitions) => ({ logs: await finalLogs(options, topicId, partitions), warnings: [] }),
+    async previewLogs(topicId, partitions) {
+      const [logs, fillers] = await Promise.all([finalLogs(options, topicId, partitions), fillersOf(options, topicId)])
+      // A stop completes the fill up to a start offset.
+      const fills = new Map(fillers.filter(([, { kind }]) => kind === 'start-offset'))
+      return { logs: logs.map(log => ({ ...log, mirroredEnd: fills.get(log.partition)?.endOffset })), warnings: [] }
+    },
     deposeOtherNodes: () => options.calls.awaitSilentNodes(),
     prepare: request => prepare(options, request),
     plan: () => '',
