@@ -142,7 +142,8 @@ async function lastTimestamps(
 
 async function scramUsers(pool: BrokerPool, signal: AbortSignal): Promise<string[]> {
   const { response } = await pool.sendToAny(
-    broker => broker.send(DescribeUserScramCredentialsApi, { users: null }, { signal }),
+    // An empty list also means all users. Kafka never responds if it refuses a request whose list is null.
+    broker => broker.send(DescribeUserScramCredentialsApi, { users: [] }, { signal }),
     signal,
   )
   check(response, 'describing SCRAM users')

@@ -21,6 +21,8 @@ import { type SourceTopic, sourceTopics } from '../../support/scenarios/source-t
 import type { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { openTransaction } from '../../support/scenarios/transactions.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
+import { grant } from '../../support/security/plain-cluster.ts'
+import { allow } from '../../support/security/secured-cluster.ts'
 
 const LINK = 'west'
 const GROUP = 'billing'
@@ -88,6 +90,18 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       strictEqual(permitted.status, 0, `${permitted.stdout}${permitted.stderr}`)
       strictEqual(refused.status, 1, `${refused.stdout}${refused.stderr}`)
       match(`${refused.stdout}${refused.stderr}`, /\bCreate\b/i)
+    }),
+  )
+
+  test(
+    '--check accepts a principal without any permission on the cluster, if transactions fill the gaps',
+    diagnosed(async () => {
+      const grants = ['TOPIC', 'GROUP', 'TRANSACTIONAL_ID'].flatMap(type =>
+        allow('peer', [type, '__lockstep', 'PREFIXED'], 'ALL'),
+      )
+      await grant(fixture.cluster, fixture.here, grants)
+      const { status, stdout, stderr } = await runCheck('peer', { 'lockstep.client.gap.fill': 'transactions' })
+      strictEqual(status, 0, `${stdout}${stderr}`)
     }),
   )
 
@@ -323,12 +337,16 @@ async function underLoad(topic: string, fault: () => Promise<void>): Promise<voi
   await Promise.all([load(), fault().finally(() => (isOver = true))])
 }
 
-async function runCheck(user: 'lockstep' | 'peer'): Promise<ToolResult> {
+async function runCheck(user: 'lockstep' | 'peer', more: Record<string, string> = {}): Promise<ToolResult> {
   const folder = await mkdtemp(join(tmpdir(), 'lockstep-check-'))
   try {
     const file = join(folder, 'server.properties')
     const [port] = await freePorts(1)
-    await writeProperties(file, { ...fixture.propertiesOf(user), 'rest.listeners': `http://127.0.0.1:${port}` })
+    await writeProperties(file, {
+      ...fixture.propertiesOf(user),
+      ...more,
+      'rest.listeners': `http://127.0.0.1:${port}`,
+    })
     const command = [join(repositoryRoot, 'src/bin/lockstep.ts'), 'server', '--config', file, '--check']
     return await runTool(process.execPath, command, { cwd: folder, timeoutMs: 60_000 })
   } finally {

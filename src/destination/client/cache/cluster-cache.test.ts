@@ -8,6 +8,7 @@ import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/0
 import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
 import { DescribeAclsApi, type DescribeAclsResponse } from '../../../protocol/messages/29-describe-acls.ts'
 import { DescribeConfigsApi, type DescribeConfigsResponse } from '../../../protocol/messages/32-describe-configs.ts'
+import { DescribeUserScramCredentialsApi } from '../../../protocol/messages/50-describe-user-scram-credentials.ts'
 import { ClientBench, createMirror, release } from '../fakes/client-bench.ts'
 
 function hideOrders(bench: ClientBench, errorAt: (brokerId: number) => number): void {
@@ -127,4 +128,16 @@ test('the number of requests does not grow with the topics', async t => {
     await requestsOf(() => Promise.all(topicIds().map(topicId => release(destination, topicId)))),
   ]
   deepEqual(counts, [4, 3, 0, 3])
+})
+
+test('a node starts without Describe on the cluster, where Kafka does not respond to a null list of users', async t => {
+  const bench = await ClientBench.start(t)
+  bench.interceptions.set(
+    DescribeUserScramCredentialsApi.key,
+    (_response, _brokerId, { users }: { users: unknown }) => {
+      if (users === null) throw new ConnectionError('timeout', 'no response')
+      return { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, results: [] }
+    },
+  )
+  equal((await bench.open()).hasLogin?.('app'), false)
 })

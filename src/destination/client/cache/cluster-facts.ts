@@ -106,6 +106,7 @@ async function hasShareGroups(connection: Connection): Promise<boolean> {
 
 async function readScramUsers(connection: Connection): Promise<Set<string>> {
   if (!supports(connection, DescribeUserScramCredentialsApi)) return new Set()
-  const { response } = await connection.send(DescribeUserScramCredentialsApi, { users: null })
+  // An empty list also means all users. Kafka never responds if it refuses a request whose list is null.
+  const { response } = await connection.send(DescribeUserScramCredentialsApi, { users: [] })
   return new Set(response.results.flatMap(({ user, errorCode }) => (errorCode === ErrorCode.NONE ? user : [])))
 }

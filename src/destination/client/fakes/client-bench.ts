@@ -15,7 +15,7 @@ import { type ClientDestination, type ClientDestinationOptions, openClientDestin
 import type { Membership, Store } from '../members/members.ts'
 import { clientStateTopicName } from '../members/names.ts'
 
-type Interception = (response: never, brokerId: number) => unknown
+type Interception = (response: never, brokerId: number, request: never) => unknown
 
 const brokers = [1, 2].map(id => ({ id, host: `broker-${id}.invalid`, port: 9092, rack: null }))
 
@@ -130,7 +130,7 @@ export class ClientBench {
       this.sent.push(api.key)
       const served = await this.node.call(api, request, { version, client: clientOf('link') })
       const response = api.key === MetadataApi.key ? withBothBrokers(served as MetadataResponse) : served
-      const intercepted = await this.interceptions.get(api.key)?.(response as never, brokerId)
+      const intercepted = await this.interceptions.get(api.key)?.(response as never, brokerId, request as never)
       return { version, response: intercepted ?? response, release: () => {} }
     }
     return { versionFor, send, isOpen: true, closed: new Promise(() => {}), close: () => {} }

@@ -8,6 +8,7 @@ import { silentLogger } from '../../../core/logger.ts'
 import { systemRandom } from '../../../core/random.ts'
 import { SourceError } from '../../../core/source-error.ts'
 import { FILL_TRANSACTIONAL_ID_PREFIX } from '../../../destination/client/append/empty-transactions.ts'
+import { readClusterFacts } from '../../../destination/client/cache/cluster-facts.ts'
 import {
   clientInboxTopicName,
   clientStateTopicName,
@@ -133,6 +134,8 @@ async function probe(client: KafkaClient, mode: ClientModeSettings, report: Dest
   await topic.create()
   try {
     await topic.findLeader()
+    const unreadable = await failureOf(readClusterFacts({ client, clock: systemClock, referenceTopic: topic.name }))
+    if (unreadable !== undefined) problems.push(`a node could not start: ${unreadable}`)
     for (const [name, value] of MIRROR_CONFIGS) {
       const failure = await failureOf(topic.setConfig(name, value))
       if (failure !== undefined) problems.push(`a mirror needs ${name}=${value}, which cannot be set: ${failure}`)
@@ -180,7 +183,7 @@ async function probeGaps(
 }
 
 /** Undefined if the probe succeeds. `whenDenied` replaces the message of an authorization error. */
-function failureOf(probing: Promise<void>, whenDenied?: string): Promise<string | undefined> {
+function failureOf(probing: Promise<unknown>, whenDenied?: string): Promise<string | undefined> {
   return probing.then(
     () => undefined,
     error => (error instanceof BrokerError && isRefusal(error.errorCode) && whenDenied) || messageOf(error),
