@@ -84,8 +84,9 @@ function* missingRecords(seen: Observation): Generator<string> {
   const { source, mirror, run, ledger } = seen
   const here = new Map(mirror.committed.records.map(record => [record.offset, record]))
   const there = new Map(source.committed.records.map(record => [record.offset, record]))
-  // The last offset of a mirror that failed over may hold that marker.
-  const end = mirror.committed.end - (seen.isStopped && isBehind(seen) ? 1 : 0)
+  // That marker can take the offset of a record that the mirror had not reached, or that an open transaction held back.
+  const isHeldBack = (firstOpenOffset(ledger) ?? Infinity) < mirror.committed.end
+  const end = mirror.committed.end - (seen.isStopped && (isBehind(seen) || isHeldBack) ? 1 : 0)
   for (const [offset, { key, value, transaction }] of ledger) {
     if (transaction.outcome !== 'committed' || offset >= end) continue
     const [original, copy] = [there.get(offset), here.get(offset)]
