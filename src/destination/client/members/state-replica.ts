@@ -1,5 +1,6 @@
 /** This node's copy of the state topic. It keeps the store's records, and passes the others to the link engine. */
 import { LATEST } from '../../../client/partition-requests.ts'
+import { Batcher } from '../../../core/batcher.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { CommittedReader } from '../../internal-topics/committed-reader.ts'
 import { ReplayedTopic } from '../../replayed-topic.ts'
@@ -36,6 +37,7 @@ export class StateReplica {
   readonly #reader: CommittedReader
   /** The offset of the last batch with each key. */
   readonly #written = new Map<string, number>()
+  readonly #catchUps = new Batcher<undefined, undefined>(calls => this.#replayToEnd().then(() => calls))
   #engineOffset = -1
   /** The engine's batches from before it subscribed. */
   #backlog: (readonly StateRecord[])[] = []
@@ -85,9 +87,13 @@ export class StateReplica {
 
   /**
    * Resolves when everything that was committed at the time of the call is replayed. The topic has one writer at a
-   * time, so nothing is committed behind an open transaction.
+   * time, so nothing is committed behind an open transaction. Concurrent calls share one wait.
    */
-  async catchUp(): Promise<void> {
+  catchUp(): Promise<void> {
+    return this.#catchUps.call(undefined)
+  }
+
+  async #replayToEnd(): Promise<void> {
     const topic = this.#topic
     const { brokers } = this.#environment.client
     const lookup = { topic: topic.name, partition: 0, timestamp: LATEST, isolationLevel: READ_COMMITTED }
