@@ -60,7 +60,7 @@ function fixture(seed: number, { isRegular = false, failureRate = 0, rangeBytes 
     },
   }
   const run = () => new ReadAhead(ports, { highWatermark: end, bytesPerOffset: 525, batchBytes: 2100 }).run()
-  return { batches, budget, seen, run }
+  return { batches, budget, seen, ports, run }
 }
 
 test('every batch is delivered once and in order, despite gaps, wrong estimates and failed fetches', async () => {
@@ -83,6 +83,19 @@ test('a regular log is read with several fetches in flight and little overlap', 
   await run()
   equal(seen.inFlightMax, 4)
   ok(seen.fetchedBytes < 1.1 * (batches[seen.bases.length]?.at ?? 0))
+})
+
+test('the next ranges are fetched while the sink appends one', async () => {
+  const { seen, ports, run } = fixture(1, { isRegular: true })
+  const { deliver } = ports
+  const rangesAhead: number[] = []
+  ports.deliver = async batches => {
+    for (let ticks = 0; ticks < 10; ticks++) await tick()
+    rangesAhead.push(seen.fetchedBytes / 70_000 - rangesAhead.length - 1)
+    return await deliver(batches)
+  }
+  await run()
+  deepEqual(rangesAhead.slice(0, 10), Array(10).fill(3))
 })
 
 test('a range may start inside the batch that the previous one truncated', async () => {
