@@ -13,9 +13,9 @@ import { ConnectionError, type ConnectionErrorKind } from './connection-error.ts
 import { type Dial, type DialOptions, dial, peerText } from './dial.ts'
 import { FrameAssembler } from './frame-assembler.ts'
 import type { FrameBuffers } from './frame-buffers.ts'
+import { FrameWriter } from './frame-writer.ts'
 import { PendingRequests } from './pending-requests.ts'
 import { resetConnection } from './reset-connection.ts'
-import { writeChunks } from './socket-writer.ts'
 import { describeTlsError, isTlsError } from './tls/client-tls.ts'
 
 export interface ChannelOptions extends Omit<DialOptions, 'onBytes' | 'readInto'> {
@@ -55,9 +55,8 @@ export class BrokerChannel {
   readonly #resolveClosed: (reason: Error | undefined) => void
   readonly #frames: FrameBuffers | undefined
   #socket: Duplex | undefined
+  #writer: FrameWriter | undefined
   #open = true
-  /** Defined from the first request with a deadline on. Later requests are written behind it. */
-  #writing: Promise<void> | undefined
   /** The next bytes are read to where they belong in their frame. */
   #readingInPlace = false
 
@@ -87,6 +86,9 @@ export class BrokerChannel {
       readInto: () => channel.#readInto(),
     })
     channel.#socket = socket
+    channel.#writer = new FrameWriter(socket, () =>
+      channel.#fail('timeout', 'a request could not be sent before its timeout'),
+    )
     socket.on('error', error =>
       // With TLS 1.3 a broker looks at our certificate after our handshake is over.
       isTlsError(error)
@@ -139,7 +141,8 @@ export class BrokerChannel {
       )
       if (signal) this.#abandonOnAbort(promise, { id, signal, reject })
       const header = { requestApiKey: apiKey, requestApiVersion: version, correlationId: id, clientId: this.#clientId }
-      this.#write([RequestHeader.encode(header, api.requestHeaderVersion(version)), ...request.body], request.sendBy)
+      const chunks = [RequestHeader.encode(header, api.requestHeaderVersion(version)), ...request.body]
+      this.#writer?.write(chunks, request.sendBy)
     }
     return promise
   }
@@ -171,32 +174,6 @@ export class BrokerChannel {
     signal.addEventListener('abort', onAbort, { once: true })
     const forget = () => signal.removeEventListener('abort', onAbort)
     promise.then(forget, forget)
-  }
-
-  #write(chunks: readonly Buffer[], sendBy: Deadline | undefined): void {
-    const socket = this.#socket
-    if (!socket) return
-    const prefix = Buffer.allocUnsafe(4)
-    let size = 0
-    for (const chunk of chunks) size += chunk.length
-    prefix.writeInt32BE(size, 0)
-    const frame = [prefix, ...chunks]
-    const write = () => (sendBy ? this.#writeBy(sendBy, socket, frame) : void writeChunks(socket, frame))
-    this.#writing = this.#writing ? this.#writing.then(write) : write()
-  }
-
-  /**
-   * A process that resumes after a freeze flushes its sockets before any timer runs. A broker ignores an incomplete
-   * frame, so the last byte is withheld until the kernel has all others and the deadline has been checked.
-   */
-  async #writeBy(deadline: Deadline, socket: Duplex, frame: readonly Buffer[]): Promise<void> {
-    const index = frame.findLastIndex(chunk => chunk.length > 0)
-    const last = frame[index] as Buffer
-    const lastByte = last.subarray(-1)
-    await writeChunks(socket, [...frame.slice(0, index), last.subarray(0, -1)])
-    if (!this.#open) return
-    if (deadline.hasPassed) this.#fail('timeout', 'a request could not be sent before its timeout')
-    else socket.write(lastByte)
   }
 
   #readInto(): Buffer | undefined {
@@ -248,7 +225,7 @@ export class BrokerChannel {
   #finish(error: ConnectionError, reason: Error | undefined): void {
     if (!this.#open) return
     this.#open = false
-    if (this.#socket && this.#writing && this.#pending.count > 0) resetConnection(this.#socket)
+    if (this.#socket && this.#writer?.hadDeadline && this.#pending.count > 0) resetConnection(this.#socket)
     else this.#socket?.destroy()
     this.#pending.failAll(label => new ConnectionError(error.kind, `${label}: ${error.message}`, { cause: error }))
     this.#resolveClosed(reason)
