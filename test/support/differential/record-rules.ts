@@ -56,9 +56,11 @@ function* differences(seen: Observation): Generator<string> {
     if (!isDeepStrictEqual(records, mirror.uncommitted.records)) yield `${reader} differs from Java, read_uncommitted`
   if (mirror.committed.end !== end) yield `read_committed hangs at ${mirror.committed.end}`
   const isPromoted = isStopped && run.history.ending === 'promote'
+  // If retention has passed an open transaction, the last stable offset can be below the log start offset.
+  const sourceEnd = Math.max(source.committed.end, source.uncommitted.start)
   // A failover may append one marker, which fences late requests.
-  if (end > source.committed.end + (isStopped && !isPromoted ? 1 : 0))
-    yield `the mirror ends at ${end}, after the source at ${source.committed.end}`
+  if (end > sourceEnd + (isStopped && !isPromoted ? 1 : 0))
+    yield `the mirror ends at ${end}, after the source at ${sourceEnd}`
   yield* missingRecords(seen)
   if (isBehind(seen)) return
   if (!mirror.uncommitted.records.every(record => isCommitted(seen, record))) yield 'fillers are visible'
