@@ -274,7 +274,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
         await flush()
         throw new WriteRefused(
           `the record at offset ${write.baseOffset} needs a batch of ${write.bytes.length} bytes, but the mirror ` +
-            `topic's max.message.bytes is ${batchBytesMax}. Raise it, and resume the mirror`,
+            `topic's max.message.bytes is ${batchBytesMax}. Raise it with kafka-configs, and resume the mirror`,
         )
       }
     }

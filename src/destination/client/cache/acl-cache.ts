@@ -6,6 +6,7 @@ import { SourceError } from '../../../core/source-error.ts'
 import type { AclBinding, AclRefusal } from '../../../link/ports/index.ts'
 import { AclPattern, aclKey, WILDCARD } from '../../../metadata/acl.ts'
 import { AclResource } from '../../../metadata/authorizer.ts'
+import { explained } from '../../../metadata/missing-permission.ts'
 import { refusals } from '../../cluster-acls.ts'
 import type { Command } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
@@ -87,7 +88,12 @@ export class AclCache {
     if (acls.length === 0) return []
     this.#version++
     try {
-      const refused = refusals(acls, await Promise.all(acls.map(isPresent ? this.#create : this.#delete)))
+      const results = await Promise.all(acls.map(isPresent ? this.#create : this.#delete))
+      // Kafka's own message for a missing permission is a dump of the request.
+      const refused = refusals(
+        acls,
+        results.map(result => explained(result, { operation: 'ALTER', resource: 'CLUSTER' })),
+      )
       const unchanged = new Set(refused.map(({ acl }) => acl))
       const changed = acls.filter(acl => !unchanged.has(acl))
       for (const acl of changed)

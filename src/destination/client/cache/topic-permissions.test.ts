@@ -1,9 +1,11 @@
-/** Dry runs name the permissions whose lack would stall a mirror or its stop. */
+/** Dry runs and errors name the permissions whose lack would stall a mirror or its stop. */
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { AclPermission } from '../../../metadata/acl.ts'
 import { AclOperation } from '../../../metadata/authorizer.ts'
+import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
+import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
 import { DescribeClusterApi, type DescribeClusterResponse } from '../../../protocol/messages/60-describe-cluster.ts'
 import { ClientBench, createMirror } from '../fakes/client-bench.ts'
 import { denyWrite } from '../fence/fence-rules.ts'
@@ -50,4 +52,13 @@ test('a stop is blocked while the configs or the ACLs of the fence could not be 
   await destination.poll()
   match(String(await blocker()), /lacks ALTER on the cluster/)
   equal(await blocker(unfenced), undefined)
+})
+
+test("a refused ACL change names the missing permission instead of Kafka's dump of the request", async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const results = [{ errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, errorMessage: 'Request Request(processor=2' }]
+  bench.interceptions.set(CreateAclsApi.key, () => ({ results }))
+  const [refusal] = await destination.createAcls([denyWrite('orders', 'User:app')])
+  match(String(refusal?.message), /'orders': the principal of this node lacks ALTER on the cluster/)
 })
