@@ -199,6 +199,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
     changesTowards: (topicId, wanted) => parts.topicConfigs.changesTowards(topicId, wanted),
     followed: (topicId, wanted) => parts.topicConfigs.followed(topicId, wanted),
     unfollow: topicId => parts.topicConfigs.unfollow(topicId),
+    updateFence: topicId => guarded(topicId, () => parts.topicConfigs.updateFence(topicId)),
   }
   const isMirrored = (record: MirrorRecord) => stillMirrored(parts, record) !== undefined
   const changed = ({ mirrorTopic }: MirrorRecord, changes: ReadonlyMap<string, string | null>) =>

@@ -3,8 +3,7 @@ import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { EngineFixture, linkRequest, mirrorRequest } from '../../fakes/engine-fixture.ts'
 
-async function mirroring() {
-  const fixture = new EngineFixture()
+async function mirroring(fixture = new EngineFixture()) {
   await fixture.start()
   const source = fixture.source.addTopic('orders', 1)
   await fixture.engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: true })
@@ -72,5 +71,35 @@ test('a mirror that stopped while the source was asked keeps its configs', async
   silence.resolve()
   await fixture.settle()
   equal(configs()['retention.ms'], '-1')
+  await fixture.engine.stop()
+})
+
+test('a value of the fence that the cluster refuses is reported until it is set, and blocks no promote', async t => {
+  const fixture = new EngineFixture()
+  const { fence } = fixture.cluster
+  fence.override(new Map([['max.message.bytes', '78']]))
+  let permitted: string | undefined
+  const follow = async (_topicId: unknown, intended: ReadonlyMap<string, string>): Promise<void> => {
+    const limit = intended.get('max.message.bytes')
+    if (limit?.startsWith('500') && limit !== permitted) throw new Error('max.message.bytes could not be set')
+  }
+  const portsOf = fence.of.bind(fence)
+  t.mock.method(fence, 'of', (process: typeof fixture.process) => Object.assign(portsOf(process), { follow }))
+  const { source, round, task } = await mirroring(fixture)
+  const stateAfterRounds = async () => {
+    for (let count = 0; count < 3; count++) await round()
+    return task()?.state
+  }
+  source.configs.set('max.message.bytes', { value: '5000', overridden: true })
+  equal(await stateAfterRounds(), 'IN_ERROR')
+  match(task()?.errors[0]?.message ?? '', /^orders: max.message.bytes could not be set/)
+  permitted = '5000'
+  equal(await stateAfterRounds(), 'ACTIVE')
+  source.configs.set('max.message.bytes', { value: '5001', overridden: true })
+  equal(await stateAfterRounds(), 'IN_ERROR')
+  await fixture.mirrorAll()
+  await fixture.engine.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false })
+  await stateAfterRounds()
+  equal(fixture.cluster.topicNamed('orders')?.configs.get('max.message.bytes'), '5001')
   await fixture.engine.stop()
 })

@@ -4,13 +4,17 @@ import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../co
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { isPromoted } from '../promotion/promotion-units.ts'
 import { queryTopics } from '../query-topics.ts'
 import { taskErrorOf } from '../sync-task.ts'
 
 export interface TopicConfigsSyncParts {
   readonly source: SourceCluster
   readonly destination: Pick<Destination, 'topicById'>
-  readonly topicConfigs: Pick<MirrorTopicConfigs, 'of' | 'alter' | 'changesTowards' | 'followed' | 'unfollow'>
+  readonly topicConfigs: Pick<
+    MirrorTopicConfigs,
+    'of' | 'alter' | 'changesTowards' | 'followed' | 'unfollow' | 'updateFence'
+  >
   /** Keys that the link owns on its mirrors. */
   readonly owned: ReadonlySet<string>
   readonly signal: AbortSignal
@@ -72,4 +76,7 @@ async function follow(
     changed(record, changes)
   }
   topicConfigs.followed(topicId, wanted)
+  // The record has an intended value even if the cluster refused the fence's value for it, so `changes` cannot show
+  // that refusal again. A promote must not wait for the fence's values, because its release replaces them.
+  if (!isPromoted(record)) await topicConfigs.updateFence(topicId)
 }
