@@ -6,8 +6,9 @@
  */
 import type { UnreadableSecret } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
-import { type SecretBox, sealedParts } from '../ports/index.ts'
-import type { DesiredState } from './desired-state.ts'
+import { type SecretBox, type StateRecord, sealedParts } from '../ports/index.ts'
+import { DesiredState } from './desired-state.ts'
+import { decodeStateRecord } from './records/record-codec.ts'
 
 type KeyState = Pick<DesiredState, 'secretKeyId' | 'links'>
 type Keys = Pick<SecretBox, 'knows'> | undefined
@@ -35,6 +36,13 @@ export function missingKeyWarning(desired: KeyState, secrets: Keys): string | un
   const missing = [...new Set(ids.flat())]
   if (missing.length === 0) return undefined
   return `the cluster uses secret key ${missing.join(', ')}, which this node does not have: ${REMEDY}`
+}
+
+/** Like `missingKeyWarning`, for the records of a state topic that no engine has replayed. */
+export function missingKeyIn(records: readonly StateRecord[], secrets: Keys): string | undefined {
+  const desired = new DesiredState()
+  for (const record of records) desired.apply(decodeStateRecord(record))
+  return missingKeyWarning(desired, secrets)
 }
 
 /** The key id that a new coordinator records. A missing key's id is repeated, or compaction would remove it. */

@@ -9,6 +9,7 @@ import { systemRandom } from '../../../core/random.ts'
 import { SourceError } from '../../../core/source-error.ts'
 import { FILL_TRANSACTIONAL_ID_PREFIX } from '../../../destination/client/append/empty-transactions.ts'
 import { readClusterFacts } from '../../../destination/client/cache/cluster-facts.ts'
+import type { Environment } from '../../../destination/client/members/environment.ts'
 import {
   clientInboxTopicName,
   clientStateTopicName,
@@ -16,12 +17,14 @@ import {
   stateTransactionalId,
 } from '../../../destination/client/members/names.ts'
 import { isRefusal, missingPermission, type NeededPermission } from '../../../metadata/missing-permission.ts'
+import { openSecretKeyBox } from '../../secret-key-box.ts'
 import type { NodeSettings } from '../../settings.ts'
 import { SettingsError } from '../../settings-error.ts'
 import { destinationFailure } from '../await-destination.ts'
 import type { ClientModeSettings } from '../client-mode-settings.ts'
 import { connectToDestination } from '../destination-client.ts'
 import { missingOnGroup, missingOnTopic, missingOnTransactionalId } from './missing-permissions.ts'
+import { missingSecretKey } from './missing-secret-key.ts'
 import { ScratchTopic } from './scratch-topic.ts'
 import { WriteProbes } from './write-probes.ts'
 
@@ -61,6 +64,8 @@ export async function checkDestination(settings: NodeSettings, mode: ClientModeS
     report.facts.push(`The destination is cluster ${destination.clusterId}, with the brokers ${brokers.join(', ')}.`)
     await checkBrokers(client, report)
     await checkPermissions(client, mode, report)
+    // Without its brokers or permissions, the state topic cannot be read.
+    if (report.problems.length === 0) await checkSecretKey({ ...environment, client }, settings, report)
     await checkAuthorizer(client, report)
     await probe(client, mode, report)
   } catch (error) {
@@ -110,6 +115,17 @@ function permissionText([first, ...others]: readonly NeededPermission[], prefix?
       ? missingPermission(first)
       : `${missingPermission({ ...first, name: prefix })} --resource-pattern-type prefixed`
   return others.length > 0 ? `${text}. It also lacks ${operationsOf(others)} there` : text
+}
+
+async function checkSecretKey(
+  environment: Environment,
+  { secretKeyFile: file, dataDirectory: directory }: NodeSettings,
+  { problems }: DestinationReport,
+): Promise<void> {
+  const problem = await openSecretKeyBox({ file, directory })
+    .then(secrets => missingSecretKey(environment, secrets))
+    .catch(error => `the secret key cannot be compared with the link state: ${messageOf(error)}`)
+  if (problem !== undefined) problems.push(problem)
 }
 
 async function checkAuthorizer(client: KafkaClient, { facts, warnings }: DestinationReport): Promise<void> {

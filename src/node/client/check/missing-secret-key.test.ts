@@ -1,0 +1,29 @@
+/** The secret key of `--check`, against a state topic on a broker in memory. */
+import { equal, match } from 'node:assert/strict'
+import { test } from 'node:test'
+import { seededRandom } from '../../../core/fakes/seeded-random.ts'
+import { silentLogger as logger } from '../../../core/logger.ts'
+import { BenchProcess } from '../../../destination/client/members/fakes/bench-process.ts'
+import { MembersBench } from '../../../destination/client/members/fakes/members-bench.ts'
+import { coordinatorStateRecord } from '../../../link/state/records/record-codec.ts'
+import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
+import { SecretKeyBox } from '../../secret-key-box.ts'
+import { missingSecretKey } from './missing-secret-key.ts'
+
+test('any key suits a new cluster, and a cluster with link state needs its own', async t => {
+  const bench = await MembersBench.start(t)
+  const { client, clock, sent } = new BenchProcess(bench.broker, bench.clock)
+  const check = (...keys: [Buffer, ...Buffer[]]) =>
+    bench.settled(missingSecretKey({ client, clock, random: seededRandom(1), logger }, new SecretKeyBox(keys)))
+  const [own, other] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)]
+  equal(await check(other), undefined)
+  const { stateLog } = await bench.join(1)
+  equal(await check(other), undefined)
+  const { keyId } = new SecretKeyBox([own])
+  await bench.settled(stateLog.open(() => {}))
+  await bench.settled(stateLog.append([coordinatorStateRecord(keyId)]))
+  match((await check(other)) ?? '', new RegExp(`uses secret key ${keyId}, .*lockstep.secret.key.file`))
+  equal(await check(own), undefined)
+  equal(await check(other, own), undefined)
+  equal(sent.includes(CreateTopicsApi.key), false)
+})
