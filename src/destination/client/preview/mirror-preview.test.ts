@@ -1,7 +1,8 @@
 /** From the batches of a source to the statement of a dry run. */
-import { deepEqual, match } from 'node:assert/strict'
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt } from '../../../link/fakes/engine-fixture.ts'
+import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { type FillAbilities, type PlannedCopy, previewCopy } from './mirror-preview.ts'
 import { type SourceSample, sampleSource } from './source-sample.ts'
 
@@ -44,6 +45,30 @@ test('a large topic is estimated, also for the partitions that were not read', a
   })
   const bytes = 4000 * batchAt(0, 9).length
   deepEqual(sample, { offsets: 40_000, bytes, gapOffsets: 4000, gaps: 4000, isComplete: false, largestShare: 0.1 })
+})
+
+const oneRecordAt = (baseOffset: number, bytes: number): Buffer =>
+  buildBatch({ baseOffset, records: [{ offsetDelta: 0, timestamp: 1n, key: null, value: Buffer.alloc(bytes) }] })
+
+test('large records behind small ones are counted', async () => {
+  const log = [batchAt(0, 10), oneRecordAt(10, 100_000), oneRecordAt(11, 100_000), oneRecordAt(12, 300_000)]
+  const { bytes, isComplete } = await sampleOf([13], offset => log.slice(Math.max(0, offset - 9)).slice(0, 1))
+  deepEqual([bytes, isComplete], [Buffer.concat(log).length, true])
+})
+
+test('a slice takes one read if that is full, and the size is never below that of the batches read', async () => {
+  let reads = 0
+  const small = (offset: number): Buffer[] => [batchAt(offset, 1000), batchAt(offset + 1000, 1000)]
+  await sampleOf([1e6], offset => {
+    reads++
+    return small(offset)
+  })
+  equal(reads, 4)
+  // Only the read of the first slice reaches the large record, which is in the second.
+  const { bytes } = await sampleOf([400], offset =>
+    offset === 0 ? [batchAt(0, 150), oneRecordAt(150, 50_000)] : [batchAt(offset, 1)],
+  )
+  ok(bytes > 50_000, String(bytes))
 })
 
 test('an empty topic costs nothing', async () => {

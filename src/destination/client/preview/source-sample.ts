@@ -1,7 +1,7 @@
 /** Estimates the size and the offset gaps of a source topic from a few reads. */
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { PlannedSource } from '../../../link/ports/index.ts'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
+import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 
 export interface Contents {
@@ -28,7 +28,8 @@ interface Range {
 
 const PARTITIONS_MAX = 3
 /** Compaction leaves most gaps in the old part of a log, so each partition is read at evenly spaced offsets. */
-const READS_PER_PARTITION = 4
+const SLICES_PER_PARTITION = 4
+const READS_PER_SLICE_MAX = 4
 const READ_BYTES = 64 * 1024
 
 export async function sampleSource(source: PlannedSource): Promise<SourceSample> {
@@ -39,15 +40,21 @@ export async function sampleSource(source: PlannedSource): Promise<SourceSample>
     .sort((a, b) => lengthOf(b) - lengthOf(a))
   const ranges = logs.slice(0, PARTITIONS_MAX).flatMap(slicesOf)
   const samples = await mapAll(ranges, async range => {
-    const found = contentsOf(await source.readBatches(range.partition, range.start, READ_BYTES), range)
-    return { ...found, weight: lengthOf(range) / found.offsets }
+    const { batches, covered } = await readSlice(source, range)
+    const found = contentsOf(batches, { ...range, end: covered })
+    return { ...found, partition: range.partition, batches, weight: lengthOf(range) / found.offsets }
+  })
+  // A read can reach into the next slice, and see larger batches than the reads of that slice did.
+  const bytesSeen = logs.slice(0, PARTITIONS_MAX).map(log => {
+    const batches = samples.flatMap(one => (one.partition === log.partition ? one.batches : []))
+    return contentsOf([...new Map(batches.map(batch => [batch.baseOffset, batch])).values()], log).bytes
   })
   const offsets = sum(logs.map(lengthOf))
   const scale = ranges.length === 0 ? 0 : offsets / sum(ranges.map(lengthOf))
   const total = (key: keyof Contents): number => Math.round(scale * sum(samples.map(one => one[key] * one.weight)))
   return {
     offsets,
-    bytes: total('bytes'),
+    bytes: Math.max(total('bytes'), Math.round(sum(bytesSeen))),
     gapOffsets: total('gapOffsets'),
     gaps: total('gaps'),
     isComplete: sum(samples.map(one => one.offsets)) === offsets,
@@ -60,8 +67,8 @@ export const sum = (values: readonly number[]): number => values.reduce((a, b) =
 const lengthOf = ({ start, end }: Range): number => end - start
 
 function slicesOf(log: Range): Range[] {
-  const at = (index: number): number => log.start + Math.floor((lengthOf(log) * index) / READS_PER_PARTITION)
-  const slices = Array.from({ length: READS_PER_PARTITION }, (_, index) => ({
+  const at = (index: number): number => log.start + Math.floor((lengthOf(log) * index) / SLICES_PER_PARTITION)
+  const slices = Array.from({ length: SLICES_PER_PARTITION }, (_, index) => ({
     ...log,
     start: at(index),
     end: at(index + 1),
@@ -69,12 +76,33 @@ function slicesOf(log: Range): Range[] {
   return slices.filter(slice => lengthOf(slice) > 0)
 }
 
-/** Covers the range as far as the batches reach, and all of it if there are none. It decodes no records. */
-function contentsOf(batches: Buffer, { start, end }: Range): Contents {
-  let [covered, records, bytes, gaps, afterRecords] = [start, 0, 0, 0, start]
-  for (const batch of batchesIn(batches)) {
+/**
+ * A response ends before a batch that does not fit, so one read would miss exactly the large batches. This reads on
+ * after a short response, and if so few offsets are left that it can count them. `covered` is the first unread offset.
+ */
+async function readSlice(
+  source: PlannedSource,
+  { partition, start, end }: Range,
+): Promise<{ batches: BatchHeader[]; covered: number }> {
+  const batches: BatchHeader[] = []
+  let covered = start
+  for (let readsLeft = READS_PER_SLICE_MAX; readsLeft > 0 && covered < end; readsLeft--) {
+    if (sum(batches.map(batch => batch.sizeBytes)) >= READ_BYTES / 2 && end - covered > readsLeft) break
+    const read = [...batchesIn(await source.readBatches(partition, covered, READ_BYTES))]
+    const next = (read.at(-1)?.lastOffset ?? -1) + 1
+    // If the source has no further batch, the rest is an offset gap.
+    if (next <= covered) return { batches, covered: end }
+    batches.push(...read)
+    covered = Math.min(end, next)
+  }
+  return { batches, covered }
+}
+
+/** Counts the part of the batches that is in the range. It decodes no records. */
+function contentsOf(batches: readonly BatchHeader[], { start, end }: Range): Contents {
+  let [records, bytes, gaps, afterRecords] = [0, 0, 0, start]
+  for (const batch of batches) {
     const [first, last] = [Math.max(start, batch.baseOffset), Math.min(end, batch.lastOffset + 1)]
-    covered = Math.max(covered, last)
     if (first >= last || batch.recordCount === 0 || isControl(batch)) continue
     const span = batch.lastOffsetDelta + 1
     const within = (value: number): number => (value * (last - first)) / span
@@ -84,7 +112,6 @@ function contentsOf(batches: Buffer, { start, end }: Range): Contents {
     gaps += Number(first > afterRecords) + within(batch.recordCount * (1 - batch.recordCount / span))
     afterRecords = last
   }
-  if (covered === start) covered = end
-  if (covered > afterRecords) gaps++
-  return { offsets: covered - start, bytes, gapOffsets: covered - start - records, gaps }
+  if (end > afterRecords) gaps++
+  return { offsets: end - start, bytes, gapOffsets: end - start - records, gaps }
 }
