@@ -152,6 +152,7 @@ export class Engine implements api.LinkEngine {
   /** Stops fetching, and waits for all work in flight. */
   async stop(): Promise<void> {
     this.#options.nodes?.close()
+    this.#options.destination.handOver.interrupt?.()
     await this.#coordinatorship.stop()
     this.#unsubscribe?.()
     this.events.stop()

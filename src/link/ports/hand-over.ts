@@ -88,6 +88,8 @@ export interface HandOver {
   prepare(
     request: HandOverRequest,
   ): Promise<{ readonly endOffsets: ReadonlyMap<number, number>; readonly warnings: readonly string[] }>
+  /** Ends the waits of `prepare` for good, because the engine is stopping. The next coordinator continues the stop. */
+  interrupt?(): void
   /** What another process needs to continue a release. The engine stores it without reading it. */
   plan(topicId: Uuid): string
   /** Makes the topic writable, without loss below `endOffsets`. Resolves to warnings for the operator. */

@@ -13,8 +13,10 @@ const overridden = new Map([
   ['retention.ms', '-1'],
 ])
 
-async function fencedMirror(configs: Record<string, string> = {}): Promise<EngineFixture> {
-  const fixture = new EngineFixture()
+async function fencedMirror(
+  configs: Record<string, string> = {},
+  fixture = new EngineFixture(),
+): Promise<EngineFixture> {
   fixture.cluster.fence.override(overridden)
   await fixture.start()
   await fixture.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink: true })
@@ -231,5 +233,30 @@ test('a topic is mirroring while its mirror is active or paused, not once it sto
   equal(isMirroring(), true)
   await action(fixture, 'failover')
   equal(isMirroring(), false)
+  await fixture.engine.stop()
+})
+
+test('an engine that stops interrupts a handover that waits, and the next one completes the failover', async t => {
+  const fixture = new EngineFixture()
+  const { cluster } = fixture
+  const interrupted = Promise.withResolvers<never>()
+  const prepare = t.mock.fn(() => interrupted.promise)
+  const interrupt = () => interrupted.reject(new Error('this node is stopping'))
+  const destinationOf = cluster.destination.bind(cluster)
+  const waiting = t.mock.method(cluster, 'destination', (process: typeof fixture.process) => {
+    const destination = destinationOf(process)
+    Object.assign(destination.handOver, { prepare, interrupt })
+    return destination
+  })
+  await fencedMirror({}, fixture)
+  const failover = Promise.allSettled([action(fixture, 'failover')])
+  await later(fixture)
+  equal(prepare.mock.callCount(), 1)
+  await fixture.engine.stop()
+  await failover
+  waiting.mock.restore()
+  await fixture.start()
+  await later(fixture)
+  equal(topicOf(fixture).configs.get('max.message.bytes'), '5000')
   await fixture.engine.stop()
 })

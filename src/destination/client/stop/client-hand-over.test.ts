@@ -7,6 +7,7 @@ import { SourceError } from '../../../core/source-error.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
 import { batchAt } from '../../../link/fakes/engine-fixture.ts'
 import { MirrorLogConflict } from '../../../link/ports/index.ts'
+import { ProduceApi } from '../../../protocol/messages/00-produce.ts'
 import { ListOffsetsApi } from '../../../protocol/messages/02-list-offsets.ts'
 import type { FinishedLog, VisibleFillers } from '../append/writer-ports.ts'
 import { ClientBench, createMirror } from '../fakes/client-bench.ts'
@@ -61,6 +62,21 @@ test('a node that does not respond is waited for until it has left the group', a
   equal((await timed(calls.awaitSilentNodes()))[1], 3)
 })
 
+test('an interruption ends a fill up to the start offset, and the next node completes it', async t => {
+  const bench = await ClientBench.start(t)
+  const fillPolicy = { gaps: 'markers', tombstones: false } as const
+  const slow = await bench.open({ appender: { fillPolicy, fillOffsetsPerSecond: 10 } })
+  const fill = { topicId: await createMirror(slow, 'orders'), partition: 0, startOffset: 1000 }
+  const filling = Promise.withResolvers<void>()
+  bench.interceptions.set(ProduceApi.key, () => filling.resolve())
+  const results = slow.finishCalls.serve([fill])
+  await filling.promise
+  slow.handOver.interrupt?.()
+  deepEqual(await results, [{ kind: 'unfinished', reason: 'this node is stopping' }])
+  const [next] = await (await bench.open()).finishCalls.serve([fill])
+  equal(next?.kind === 'finished' ? next.log.endOffset : next?.reason, 1000)
+})
+
 test('all fillers block a promote, tombstones refuse a failover, and a fill ends at its start offset', async () => {
   const fillers: (VisibleFillers | undefined)[] = [undefined, { kind: 'start-offset', endOffset: 9 }, undefined]
   const handOver = clientHandOver({
@@ -69,7 +85,7 @@ test('all fillers block a promote, tombstones refuse a failover, and a fill ends
       openForReading: async () => ({}) as never,
       visibleFillers: async (_topicId, partition) => fillers[partition],
     },
-    calls: { finish: unused, awaitSilentNodes: unused },
+    calls: { finish: unused, awaitSilentNodes: unused, close: () => {} },
     fence: { release: unused },
     releaseFault: async () => undefined,
   })

@@ -14,7 +14,7 @@ import type { FinishCalls } from './finish-calls.ts'
 export interface ClientHandOverOptions {
   readonly cache: Pick<ClusterCache, 'requireTopic'>
   readonly appender: Pick<ClientAppender, 'openForReading' | 'visibleFillers'>
-  readonly calls: Pick<FinishCalls, 'finish' | 'awaitSilentNodes'>
+  readonly calls: Pick<FinishCalls, 'finish' | 'awaitSilentNodes' | 'close'>
   readonly fence: Pick<ClientFence, 'release'>
   /** Why the topic's fence cannot be removed now. */
   readonly releaseFault: (topicId: Uuid) => Promise<string | undefined>
@@ -45,6 +45,7 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
     },
     deposeOtherNodes: () => options.calls.awaitSilentNodes(),
     prepare: request => prepare(options, request),
+    interrupt: () => options.calls.close(),
     plan: () => '',
     complete: request => options.fence.release(request),
   }
