@@ -4,7 +4,6 @@ import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../co
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { isPromoted } from '../promotion/promotion-units.ts'
 import { queryTopics } from '../query-topics.ts'
 import { taskErrorOf } from '../sync-task.ts'
 
@@ -78,5 +77,5 @@ async function follow(
   topicConfigs.followed(topicId, wanted)
   // The record has an intended value even if the cluster refused the fence's value for it, so `changes` cannot show
   // that refusal again. A promote must not wait for the fence's values, because its release replaces them.
-  if (!isPromoted(record)) await topicConfigs.updateFence(topicId)
+  if (record.state !== 'PENDING_STOPPED') await topicConfigs.updateFence(topicId)
 }
