@@ -3,7 +3,7 @@
 import { nearestKey } from '../../core/config-rows.ts'
 import { isIamTokenHandler } from '../../core/iam-token-handler.ts'
 import { filtersOfFeature } from './link-config-rows.ts'
-import { type NameFilter, parseNameFilters } from './name-filters.ts'
+import { matches, type NameFilter, parseNameFilters } from './name-filters.ts'
 import { belongsElsewhere, tunnelWarnings } from './tunnel-configs.ts'
 
 type Overrides = ReadonlyMap<string, string>
@@ -83,16 +83,20 @@ function filterWarnings(overrides: Overrides, key: string, noun: 'topic' | 'grou
 
 const quoted = ({ name }: NameFilter): string => JSON.stringify(name)
 
-const matchesAll = ({ name, patternType }: NameFilter): boolean => name === '*' && patternType === 'LITERAL'
+const matchesAll = ({ name, patternType }: NameFilter): boolean =>
+  (name === '*' && patternType === 'LITERAL') || (name === '.*' && patternType === 'REGEX')
 
 function covers(outer: NameFilter, inner: NameFilter): boolean {
   if (!inner.topicTypes.every(type => outer.topicTypes.includes(type))) return false
-  if (outer.patternType === 'PREFIXED') return !matchesAll(inner) && inner.name.startsWith(outer.name)
-  return matchesAll(outer) || (inner.patternType === 'LITERAL' && inner.name === outer.name)
+  if (matchesAll(outer) || matchesAll(inner)) return matchesAll(outer)
+  if (inner.patternType === 'LITERAL') return matches(outer, inner.name)
+  if (inner.patternType !== outer.patternType) return false
+  return inner.patternType === 'PREFIXED' ? inner.name.startsWith(outer.name) : inner.name === outer.name
 }
 
 /** A group ID may contain any character, a topic name may not. */
 function patternWarning(filter: NameFilter, noun: 'topic' | 'group'): string | undefined {
+  if (filter.patternType === 'REGEX') return regexWarning(filter)
   const suspicious = noun === 'topic' ? /[^\w.-]/ : /[*?^\p{Cc}]|^\s|\s$/u
   if (matchesAll(filter) || !suspicious.test(filter.name)) return undefined
   const effect = noun === 'topic' ? 'can match no topic' : 'probably matches no group'
@@ -100,8 +104,19 @@ function patternWarning(filter: NameFilter, noun: 'topic' | 'group'): string | u
   const spelling = /^\.?$/.test(prefix ?? '')
     ? '"name":"*","patternType":"LITERAL"'
     : `"name":"${prefix}","patternType":"PREFIXED"`
-  const remedy = prefix === undefined ? 'Use one filter for each exact name or prefix' : `Write ${spelling}`
+  const remedy =
+    prefix === undefined ? 'Use one filter for each name or prefix, or the patternType REGEX' : `Write ${spelling}`
   return `the ${filter.filterType} filter ${quoted(filter)} ${effect}, because names are compared literally. ${remedy}.`
+}
+
+/** Finds the habits of shell patterns and of MirrorMaker's lists, which are valid RE2 with another meaning. */
+function regexWarning(filter: NameFilter): string | undefined {
+  const subject = `the ${filter.filterType} filter ${quoted(filter)}`
+  if (/^[\w.-]*[\w-]\*$/.test(filter.name))
+    return `${subject} is a REGEX, in which * repeats only the character before it. Write .* to match any text.`
+  if (/,|^\s|\s$/.test(filter.name.replace(/\\.|\{\d+,\d*\}|\[[^\]]*\]/g, '_')))
+    return `${subject} matches only names with its comma or space. Separate alternatives with | and no spaces.`
+  return undefined
 }
 
 function includeWarnings(overrides: Overrides): string[] {

@@ -1,20 +1,24 @@
-/** Parses topic and group name filters from the JSON of a link property, and matches names against them. */
+/** Parses topic, group and subject filters from the JSON of a link property, and matches names against them. */
 import { type ConfigRow, ConfigValueError } from '../../core/config-rows.ts'
 import { fieldsOf, filterList, oneOf } from './filter-json.ts'
+import { nameRegex } from './name-regex.ts'
 
 /** Selects the offsets of groups that read this cluster's mirrors, or the peer's mirrors of this cluster's topics. */
 export type TopicType = 'LOCAL_MIRROR' | 'REMOTE_MIRROR'
 
 export interface NameFilter {
   readonly name: string
-  /** LITERAL matches the whole name, and `*` matches every name. PREFIXED matches the start of a name. */
-  readonly patternType: 'LITERAL' | 'PREFIXED'
+  /** LITERAL and REGEX match the whole name, and the LITERAL `*` every name. PREFIXED matches the start of a name. */
+  readonly patternType: 'LITERAL' | 'PREFIXED' | 'REGEX'
   readonly filterType: 'INCLUDE' | 'EXCLUDE'
   /** For group filters. An INCLUDE defaults to LOCAL_MIRROR, and an EXCLUDE to both types. */
   readonly topicTypes: readonly TopicType[]
 }
 
-export type FilterKind = 'topicFilters' | 'groupFilters'
+export type FilterKind = 'topicFilters' | 'groupFilters' | 'subjectFilters'
+
+/** Every name is matched against every expression on the event loop. */
+const REGEX_FILTERS_MAX = 100
 
 /** True if a filter includes the name and none excludes it. */
 export function isSelected(filters: readonly NameFilter[], name: string): boolean {
@@ -49,13 +53,21 @@ export const filterText = ({ filterType, patternType, name }: NameFilter): strin
 
 export function matches({ patternType, name: pattern }: NameFilter, name: string): boolean {
   if (patternType === 'PREFIXED') return name.startsWith(pattern)
+  if (patternType === 'REGEX') return nameRegex(pattern).testExact(name)
   return pattern === '*' || pattern === name
 }
 
 /** An empty text means no filters. Throws ConfigValueError. */
 export function parseNameFilters(text: string, kind: FilterKind): NameFilter[] {
   if (text.trim() === '') return []
-  return filterList(text, kind).map(filter => oneFilter(filter, kind))
+  const filters = filterList(text, kind).map(filter => oneFilter(filter, kind))
+  const expressions = filters.filter(({ patternType }) => patternType === 'REGEX')
+  if (expressions.length > REGEX_FILTERS_MAX)
+    throw new ConfigValueError(
+      `has ${expressions.length} REGEX filters (limit ${REGEX_FILTERS_MAX}). Join some with |, or use LITERAL or PREFIXED`,
+    )
+  for (const { name } of expressions) nameRegex(name)
+  return filters
 }
 
 /** The row of a property that holds name filters. Its text is stored as given. */
@@ -83,7 +95,7 @@ function oneFilter(value: unknown, kind: FilterKind): NameFilter {
     throw new ConfigValueError('has topicTypes that is not a list of LOCAL_MIRROR and REMOTE_MIRROR')
   return {
     name,
-    patternType: oneOf(patternType, ['LITERAL', 'PREFIXED'], 'patternType'),
+    patternType: oneOf(patternType, ['LITERAL', 'PREFIXED', 'REGEX'], 'patternType'),
     filterType,
     topicTypes: topicTypes.map(type => oneOf(type, ['LOCAL_MIRROR', 'REMOTE_MIRROR'], 'topicTypes')),
   }
