@@ -37,7 +37,16 @@ export function readConfigOptions(options: ConfigOptions): { configs: Map<string
     else origins.set(name, origin)
   }
   const readProperties = (path: string): void => {
-    for (const { name, value, line } of parseProperties(readArgumentFile(path))) set(name, value, `${path}:${line}`)
+    const text = readArgumentFile(path)
+    const properties = parseProperties(text)
+    for (const [index, { name, value, line }] of properties.entries()) {
+      if (name.endsWith('.filters') && /"regex"/i.test(value))
+        assertEscaped(
+          text.split('\n').slice(line - 1, (properties[index + 1]?.line ?? Infinity) - 1),
+          `${path}:${line}`,
+        )
+      set(name, value, `${path}:${line}`)
+    }
   }
   options.configFile?.forEach(readProperties)
   for (const text of options.config ?? []) {
@@ -50,6 +59,16 @@ export function readConfigOptions(options: ConfigOptions): { configs: Map<string
     if (path !== undefined) set(name, filtersIn(path), path)
   }
   return { configs, origins }
+}
+
+/** A properties file drops a single backslash, so the filter `\d+` would become `d+` and select other names. */
+function assertEscaped(lines: readonly string[], origin: string): void {
+  const source = lines.filter(line => !/^\s*[#!]/.test(line)).join('\n')
+  const dropped = /\\[^\s"=:#!nrtu]/.exec(source.replaceAll('\\\\', ''))?.[0]
+  if (dropped)
+    throw new UsageError(
+      `${origin}: a properties file drops the backslash of ${dropped} in a REGEX filter. Write \\\\\\${dropped} instead`,
+    )
 }
 
 /** Adds the file and line to what the node reports about properties, in its error or in its warnings. */

@@ -55,6 +55,8 @@ export interface ClusterNodes {
   leading(topicId: Uuid): readonly number[]
   /** The live nodes. */
   all(): readonly number[]
+  /** The live nodes that respond and run a release before 0.3.0. */
+  older(): Promise<readonly number[]>
   engine(nodeId: number): NodeEngine
   /** Aborts the calls in flight. No call is sent afterwards. */
   close(): void

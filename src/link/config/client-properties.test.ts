@@ -75,7 +75,7 @@ test('filters that select nothing get a warning', () => {
   equal(warningOf('INCLUDE LITERAL *', 'INCLUDE PREFIXED a', 'EXCLUDE LITERAL a', 'EXCLUDE PREFIXED ab'), '')
   match(warningOf('INCLUDE PREFIXED *'), /Write "name":"\*","patternType":"LITERAL"/)
   match(warningOf('INCLUDE LITERAL .*'), /Write "name":"\*","patternType":"LITERAL"/)
-  match(warningOf('INCLUDE LITERAL a,b'), /one filter for each/)
+  match(warningOf('INCLUDE LITERAL a,b'), /one filter for each .* REGEX/)
   match(warningOf('EXCLUDE LITERAL a'), /no INCLUDE filter/)
   match(warningOf('INCLUDE LITERAL a', 'EXCLUDE LITERAL *'), /INCLUDE "a" selects no topic/)
 })

@@ -114,6 +114,7 @@ function regexWarning(filter: NameFilter): string | undefined {
   const subject = `the ${filter.filterType} filter ${quoted(filter)}`
   if (/^[\w.-]*[\w-]\*$/.test(filter.name))
     return `${subject} is a REGEX, in which * repeats only the character before it. Write .* to match any text.`
+  if (/\p{Cc}/u.test(filter.name)) return `${subject} contains a control character. Write a backslash as \\\\ in JSON.`
   if (/,|^\s|\s$/.test(filter.name.replace(/\\.|\{\d+,\d*\}|\[[^\]]*\]/g, '_')))
     return `${subject} matches only names with its comma or space. Separate alternatives with | and no spaces.`
   return undefined

@@ -24,10 +24,10 @@ function syntaxProblem(text: string): string {
   const column = (before.at(-1)?.length ?? 0) + 1
   const place = text.includes('\n') ? `line ${before.length}, column ${column}` : `position ${column}`
   const isTrailingComma = text.slice(0, at).trimEnd().endsWith(',') && /[\]}]/.test(text.charAt(at))
-  return (
-    `has an unexpected '${text.charAt(at)}' at ${place} of the ` +
-    `value${isTrailingComma ? '; remove the comma before it' : ''}`
-  )
+  const problem = `has an unexpected '${text.charAt(at)}' at ${place} of the value`
+  if (text.charAt(at - 1) === '\\')
+    return `${problem}; write a backslash as \\\\ in JSON, and as \\\\\\\\ in a properties file`
+  return isTrailingComma ? `${problem}; remove the comma before it` : problem
 }
 
 function isJsonPrefix(text: string): boolean {

@@ -61,14 +61,26 @@ export function matches({ patternType, name: pattern }: NameFilter, name: string
 export function parseNameFilters(text: string, kind: FilterKind): NameFilter[] {
   if (text.trim() === '') return []
   const filters = filterList(text, kind).map(filter => oneFilter(filter, kind))
-  const expressions = filters.filter(({ patternType }) => patternType === 'REGEX')
+  const expressions = filters.filter(isRegex)
   if (expressions.length > REGEX_FILTERS_MAX)
     throw new ConfigValueError(
-      `has ${expressions.length} REGEX filters (limit ${REGEX_FILTERS_MAX}). Join some with |, or use LITERAL or PREFIXED`,
+      `has ${expressions.length} REGEX filters (limit ${REGEX_FILTERS_MAX}). Join some of them with |`,
     )
   for (const { name } of expressions) nameRegex(name)
   return filters
 }
+
+/** The properties whose filters releases before 0.3.0 parse. They ignore the other properties with filters. */
+const RELEASED_FILTERS = [
+  ['auto.create.mirror.topics.filters', 'topicFilters'],
+  ['consumer.offset.group.filters', 'groupFilters'],
+] as const
+
+/** The first of these valid link properties that has a topic or group filter of type REGEX. */
+export const regexFiltersKey = (properties: ReadonlyMap<string, string>): string | undefined =>
+  RELEASED_FILTERS.find(([key, kind]) => parseNameFilters(properties.get(key) ?? '', kind).some(isRegex))?.[0]
+
+const isRegex = ({ patternType }: NameFilter): boolean => patternType === 'REGEX'
 
 /** The row of a property that holds name filters. Its text is stored as given. */
 export const nameFiltersRow = (kind: FilterKind, doc: string): ConfigRow<string> => ({

@@ -52,6 +52,8 @@ export class TwoNodes {
   readonly behind = new Set<NodeId>()
   /** Nodes that answer no calls. */
   readonly silent = new Set<NodeId>()
+  /** Nodes that report an earlier release. */
+  readonly older = new Set<NodeId>()
   /** False while no other replica is in sync. */
   canElect = true
   /** Calls to other nodes, in order. */
@@ -167,7 +169,7 @@ export class TwoNodes {
       const logs = this.cluster.topics.get(topicId)?.logs ?? []
       return logs.some((_, partition) => this.#leader(partition) !== node) ? [other(node)] : []
     }
-    return { leading, all: () => [other(node)], engine, close: () => {} }
+    return { leading, all: () => [other(node)], older: async () => [...this.older], engine, close: () => {} }
   }
 
   #stateLog(node: NodeId): StateLog {

@@ -62,6 +62,11 @@ export class OtherNodes {
     return { release, lasts: () => leaders.length === 0 || clock.monotonicMs() < untilMs }
   }
 
+  /** The nodes that are known to run a release before 0.3.0. */
+  async older(): Promise<readonly number[]> {
+    return (await this.#options.nodes?.older()) ?? []
+  }
+
   async #call(nodes: readonly number[], call: (node: number) => Promise<readonly PartitionReport[]>): Promise<void> {
     await Promise.all(nodes.map(async node => this.reports.receive(node, await call(node))))
   }

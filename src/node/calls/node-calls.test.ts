@@ -179,3 +179,12 @@ test('a coordinator that is none any more, or has another key, is refused and ch
   await rejects(none.calls.engine(1002).stopFetching(mirror, 1), NotLinkCoordinator)
   deepStrictEqual([deposed.asked, stranger.asked, none.asked], [[], [], []])
 })
+
+test('a node is older only if it responds without a version', async t => {
+  const { calls, send } = await fixture(t)
+  deepStrictEqual(await calls.older(), [])
+  send.mock.mockImplementation(async () => Response.json({ status: 'ready', reasons: [] }))
+  deepStrictEqual(await calls.older(), [1002])
+  send.mock.mockImplementation(() => Promise.reject(new Error('Connect Timeout Error')))
+  deepStrictEqual(await calls.older(), [])
+})

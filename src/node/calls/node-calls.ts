@@ -23,6 +23,7 @@ import {
 import { NotLinkCoordinator } from '../../link/ports/index.ts'
 import { type Forwarding, nodeCallPath } from '../../rest/ports.ts'
 import type { BatchedCall, CallBodies, CallName, CallResponse, FetchingCall } from './node-call-messages.ts'
+import { probeNode } from './other-nodes-health.ts'
 
 export interface NodeCallsOptions {
   readonly nodeId: number
@@ -59,6 +60,13 @@ export class NodeCalls implements ClusterNodes {
 
   all(): readonly number[] {
     return this.#options.cluster.liveNodes().filter(id => id !== this.#options.nodeId)
+  }
+
+  async older(): Promise<readonly number[]> {
+    const { cluster, forwarding } = this.#options
+    const ids = this.all()
+    const probes = await Promise.all(ids.map(id => probeNode(cluster.restUrlOf(id), forwarding)))
+    return ids.filter((_, index) => probes[index]?.version === null)
   }
 
   engine(nodeId: number): NodeEngine {

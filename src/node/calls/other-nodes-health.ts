@@ -16,15 +16,15 @@ export function withOtherNodesHealth(
   return Promise.all(
     nodes.map(async (node): Promise<NodeView> => {
       if (node.nodeId === ownId || node.health !== 'HEALTHY') return node
-      const { healthMessage, version = node.version } = await probe(node, http)
+      const { healthMessage, version = node.version } = await probeNode(node.restUrl, http)
       return { ...node, version, ...(healthMessage !== undefined && { health: 'UNHEALTHY', healthMessage }) }
     }),
   )
 }
 
-/** Nodes of earlier releases report no version. */
-async function probe(
-  { restUrl }: NodeView,
+/** The version is null for a release before 0.3.0, which reports none, and absent if the node does not respond. */
+export async function probeNode(
+  restUrl: string | null | undefined,
   http: Pick<Forwarding, 'send'>,
 ): Promise<{ healthMessage: string | undefined; version?: string | null }> {
   try {

@@ -1,5 +1,5 @@
 /** This version opens what each release stored, works beside it, and keeps its public surface. */
-import { deepStrictEqual, doesNotMatch, ok } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, ok, rejects } from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { repositoryRoot } from '../../support/cache.ts'
@@ -13,6 +13,7 @@ import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { Deployment, RESOURCES } from '../../support/upgrade/deployment.ts'
 import { previousRelease, RELEASES, type Release, skipWithoutHistory } from '../../support/upgrade/previous-release.ts'
 import { declaredSurface, missingFrom, servedSurface } from '../../support/upgrade/public-surface.ts'
+import { assertRegexRollback, regexFilters } from '../../support/upgrade/regex-rollback.ts'
 
 const skip = skipWithoutHistory()
 
@@ -58,6 +59,12 @@ for (const release of Object.keys(RELEASES) as Release[]) {
     await deployment.assertOperable(node)
   })
 
+  test(`after a rollback, ${release} stops only the links that have a REGEX filter`, { skip }, async t => {
+    const opened = new Opened()
+    t.after(() => opened.close())
+    await assertRegexRollback(opened, await previousRelease(release))
+  })
+
   test(`two joined nodes are upgraded from ${release} one after the other`, {
     skip: skip || skipWithout('java'),
   }, async t => {
@@ -83,6 +90,14 @@ for (const release of Object.keys(RELEASES) as Release[]) {
     await eventually(() => MirrorLink.of(first, 'main').must('resume', ['active']))
     await second.start()
     await deployment.assertRunning(second)
+    // Whichever node coordinates now refuses the filter.
+    const regex = regexFilters('topicFilters', 'no-such-topic')
+    await eventually(() =>
+      rejects(
+        MirrorLink.of(first, 'main').alter({ 'auto.create.mirror.topics.filters': regex }),
+        /node 1002 runs a release before 0\.3\.0|must be LITERAL or PREFIXED/,
+      ),
+    )
     doesNotMatch(second.output, /state record cannot be read/)
 
     await second.stop()

@@ -70,16 +70,21 @@ test('topics that a filter includes appear with their data, and filters changed 
   skip,
 }, async () => {
   const { sides, link } = fixture
-  for (const topic of ['orders', 'orders-secret', 'payments']) await sides.source.createTopic(topic, { partitions: 2 })
+  for (const topic of ['orders', 'orders-secret', 'orders.7', 'payments'])
+    await sides.source.createTopic(topic, { partitions: 2 })
   await sides.source.produce('orders', { generate: { count: 50 } })
-  const first = filters(['orders', 'PREFIXED', 'INCLUDE'], ['orders-secret', 'LITERAL', 'EXCLUDE'])
+  const first = filters(
+    ['orders', 'PREFIXED', 'INCLUDE'],
+    ['orders-secret', 'LITERAL', 'EXCLUDE'],
+    ['.*\\.\\d+', 'REGEX', 'EXCLUDE'],
+  )
   await link.alter({ 'auto.create.mirror.topics.enable': 'true', 'auto.create.mirror.topics.filters': first })
   await isMirrored('orders')
   await waitUntilInSync(sides, 'orders')
   const topics = await listed()
   deepStrictEqual(
-    ['orders', 'orders-secret', 'payments'].map(topic => topics.get(topic)?.reason),
-    [null, 'EXCLUDED', 'NOT_INCLUDED'],
+    ['orders', 'orders-secret', 'orders.7', 'payments'].map(topic => topics.get(topic)?.reason),
+    [null, 'EXCLUDED', 'EXCLUDED', 'NOT_INCLUDED'],
   )
   await link.alter({ 'auto.create.mirror.topics.filters': filters(['payments', 'LITERAL', 'INCLUDE']) })
   await isMirrored('payments')

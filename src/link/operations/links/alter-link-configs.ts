@@ -8,17 +8,19 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
+import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 
 /** Resolves when the new properties are in effect. Rejects, and changes nothing, if any of them is invalid. */
 export async function alterLinkConfigs(
-  context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets'>,
+  context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes'>,
   subject: { link: string; changes: readonly LinkConfigChange[] },
   options: { validateOnly: boolean },
 ): Promise<AlterLinkReport> {
   const link = requireLink(context, subject.link)
   const decide = (current: LinkRecord): AlteredConfigs => decided(current, subject.changes, context)
   let altered = decide(link)
+  await assertNodesSupport(context, altered.configs.overrides, link.configs)
   if (!options.validateOnly) {
     const updated = await context.linkChanges.update(link.linkId, current => {
       altered = decide(current)

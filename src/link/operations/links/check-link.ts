@@ -16,6 +16,7 @@ import { checkTunnel } from '../../remote/checks/tunnel-check.ts'
 import { SourceStatus } from '../../remote/status/source-status.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported, canTakeOver, NO_TAKEOVER } from '../../state/abilities.ts'
+import { assertNodesSupport } from './older-nodes.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'journal' | 'destination' | 'sources' | 'secrets' | 'clock'>
 
@@ -112,11 +113,15 @@ async function checkSource(
 }
 
 /** Runs all checks and returns their results. Changes nothing. */
-export async function preflightLink(context: Context, request: CreateLinkRequest): Promise<LinkCheck[]> {
+export async function preflightLink(
+  context: Context & Pick<OperationContext, 'nodes'>,
+  request: CreateLinkRequest,
+): Promise<LinkCheck[]> {
   await context.journal.certain()
   let planned: PlannedLink
   try {
     planned = planLink(context, request)
+    await assertNodesSupport(context, planned.configs.overrides)
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error
     const checks = new CheckList()

@@ -9,9 +9,10 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { linkStateRecord } from '../../state/records/record-codec.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { assertFree, checkRemote, planLink } from './check-link.ts'
+import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 
-type Context = PlannedLinkContext & Pick<OperationContext, 'secrets' | 'published'>
+type Context = PlannedLinkContext & Pick<OperationContext, 'secrets' | 'published' | 'nodes'>
 
 /** How long the creation of a bidirectional link waits for the link to appear in the status topic. */
 const publishedWithinMs = 10_000
@@ -32,6 +33,7 @@ export async function createLink(
     await context.journal.certain()
     const planned = planLink(context, request)
     const { configs } = planned
+    await assertNodesSupport(context, configs.overrides)
     const warnings = [...planned.warnings]
     let remoteClusterId = planned.expectedClusterId
     let linkId = planned.expectedLinkId

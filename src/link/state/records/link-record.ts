@@ -4,6 +4,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { array, int64, string, struct } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
+import { regexFiltersKey } from '../../config/name-filters.ts'
 import { isInbound } from '../../config/tunnel-configs.ts'
 import { cutoverFields, decodedCutover } from './cutover-record.ts'
 
@@ -29,6 +30,8 @@ export const linkRecordVersion = 0
  * on the missing bootstrap servers and stop reconciling all other links too.
  */
 const INBOUND_SUFFIX = '/INBOUND'
+/** Likewise for a release without REGEX filters, which would fail on parsing them. */
+const REGEX_SUFFIX = '/REGEX'
 
 const table = message({
   name: 'LockstepLinkValue',
@@ -46,10 +49,12 @@ const table = message({
 })
 
 export function encodeLinkRecord(record: LinkRecord): Buffer {
+  const inbound = isInbound(record.configs) ? INBOUND_SUFFIX : ''
+  const regex = regexFiltersKey(record.configs) === undefined ? '' : REGEX_SUFFIX
   return table.encode(
     {
       name: record.name,
-      mode: isInbound(record.configs) ? `${record.mode}${INBOUND_SUFFIX}` : record.mode,
+      mode: `${record.mode}${inbound}${regex}`,
       remoteClusterId: record.remoteClusterId ?? null,
       createdTimeMs: BigInt(record.createdTimeMs),
       deletingSinceMs: BigInt(record.deletingSinceMs ?? -1),
@@ -63,7 +68,7 @@ export function encodeLinkRecord(record: LinkRecord): Buffer {
 /** Throws DecodeError, or RangeError for a mode of a newer version. */
 export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
   const value = table.decode(body, linkRecordVersion)
-  const mode = value.mode.replace(INBOUND_SUFFIX, '')
+  const mode = value.mode.replace(INBOUND_SUFFIX, '').replace(REGEX_SUFFIX, '')
   if (mode !== 'DESTINATION' && mode !== 'BIDIRECTIONAL' && mode !== 'SOURCE')
     throw new RangeError(`unknown mode ${value.mode}`)
   return {
