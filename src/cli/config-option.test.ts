@@ -17,6 +17,6 @@ test('a backslash that a properties file would drop from a REGEX filter is refus
     return JSON.parse(readConfigOptions({ configFile: [path] }).configs.get(key) ?? '').topicFilters[0].name
   }
   equal(read(String.raw`tmp-\\\\d+`), String.raw`tmp-\d+`)
-  throws(() => read(String.raw`tmp-\d+`), /link\.properties:2: .* backslash of \\d .* Write \\{4}d instead/)
+  throws(() => read(String.raw`tmp-\d+`), /link\.properties:2: .* backslash of \\d .* Write \\{4}d$/)
   throws(() => read(String.raw`a\.b`), /backslash of \\\. /)
 })

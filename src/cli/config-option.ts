@@ -67,7 +67,7 @@ function assertEscaped(lines: readonly string[], origin: string): void {
   const dropped = /\\[^\s"=:#!nrtu]/.exec(source.replaceAll('\\\\', ''))?.[0]
   if (dropped)
     throw new UsageError(
-      `${origin}: a properties file drops the backslash of ${dropped} in a REGEX filter. Write \\\\\\${dropped} instead`,
+      `${origin}: a properties file drops the backslash of ${dropped} in a REGEX filter. Write \\\\\\${dropped}`,
     )
 }
 

@@ -102,6 +102,8 @@ function oneFilter(value: unknown, kind: FilterKind): NameFilter {
   const { name, patternType } = fields
   const filterType = oneOf(fields['filterType'], ['INCLUDE', 'EXCLUDE'], 'filterType')
   const { topicTypes = filterType === 'INCLUDE' ? ['LOCAL_MIRROR'] : ['LOCAL_MIRROR', 'REMOTE_MIRROR'] } = fields
+  if (Array.isArray(name))
+    throw new ConfigValueError('has a filter whose name is a list. Use one filter for each name, and put it in quotes')
   if (typeof name !== 'string' || name === '') throw new ConfigValueError('has a filter without a name')
   if (!Array.isArray(topicTypes) || topicTypes.length === 0)
     throw new ConfigValueError('has topicTypes that is not a list of LOCAL_MIRROR and REMOTE_MIRROR')

@@ -69,6 +69,7 @@ test('an unsupported expression is refused with its cause and a remedy', () => {
   for (const [name, message] of refusals) throws(() => parsed(filter(name)), { name: 'ConfigValueError', message })
   throws(() => parsed(...Array.from({ length: 101 }, () => filter('a'))), /101 REGEX filters \(limit 100\)/)
   throws(() => parseNameFilters(json(filter('a\\.b')).replace('\\\\', '\\'), 'topicFilters'), /write a backslash as/)
+  throws(() => parsed({ ...filter(''), name: ['a-z'] }), /name is a list.*in quotes/)
   throws(() => parseAclFilters('{"aclFilters":[{"resourceFilter":{"patternType":"REGEX"}}]}'), /LITERAL or PREFIXED/)
 })
 

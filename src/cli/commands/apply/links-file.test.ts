@@ -54,6 +54,8 @@ test('each mistake in a links file is reported with its line', () => {
     ['# nothing\n', /:1: the file is empty/],
     ['```yaml\nlinks: []', /:1: remove the Markdown code fence$/],
     ['links:\n- name:\u00a0a', /:2: replace the no-break space/],
+    ['- name: "tmp-\\d+"', /:1: invalid YAML: put a name .* in single quotes$/],
+    ['- name: [a-z]+', /:1: invalid YAML: put a name .* in single quotes$/],
     ['bootstrap.servers=a:1', /:1: the file must be a mapping$/],
     ['links:\n  west: {}', /:1: "links" must be a list$/],
     [`${link}\tstate: deleted`, /:3: invalid YAML/],

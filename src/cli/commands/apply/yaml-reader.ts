@@ -72,6 +72,7 @@ function remedyFor(line: string): string | undefined {
   if (unquoted.includes('{{')) return TEMPLATE
   if (/[:[,-]\s*\*\s*($|[,}\]"])/.test(unquoted)) return 'a * without quotes begins an alias; write "*"'
   if (unquoted.includes('${')) return `inside { } or [ ], put a reference in quotes, as in "\${file:PATH}"`
+  if (/\bname:\s*(\[|"[^"]*\\)/.test(line)) return 'put a name that begins with [ or has a backslash in single quotes'
   return undefined
 }
 
