@@ -128,6 +128,7 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
       allowedPaths: own('config.providers.file.param.allowed.paths'),
       allowedVariables: own('config.providers.env.param.allowlist.pattern'),
       allowedUrls: own('org.apache.kafka.sasl.oauthbearer.allowed.urls'),
+      allowedRegistryUrls: own('lockstep.schema.registry.allowed.urls'),
       allowedAssertionFiles: own('org.apache.kafka.sasl.oauthbearer.allowed.files'),
       nodePaths: [
         ...(client ? credentialFiles(properties) : [dataDirectory]),

@@ -12,6 +12,7 @@ export interface LinkAccess {
   /** A regular expression that must match the whole name. */
   readonly allowedVariables?: string | undefined
   readonly allowedUrls?: readonly string[] | undefined
+  readonly allowedRegistryUrls?: readonly string[] | undefined
   readonly allowedAssertionFiles?: readonly string[] | undefined
   /** Files and directories of the node, which no allow-list opens. */
   readonly nodePaths?: readonly string[]
@@ -84,6 +85,13 @@ export async function checkTokenUrl(access: LinkAccess, subject: string, url: UR
     throw notListed(subject, 'org.apache.kafka.sasl.oauthbearer.allowed.urls')
   if (url.protocol === 'file:')
     await checkFile(allowed ? { ...access, allowedPaths: undefined } : access, subject, fileURLToPath(url))
+}
+
+/** A final slash makes no difference. */
+export function checkRegistryUrl({ allowedRegistryUrls: allowed }: LinkAccess, subject: string, url: URL): void {
+  const rootOf = ({ href }: URL) => href.replace(/\/+$/, '')
+  if (allowed && !allowed.some(one => rootOf(new URL(one)) === rootOf(url)))
+    throw notListed(subject, 'lockstep.schema.registry.allowed.urls')
 }
 
 /** True if the path leads to one of the roots or below it, through whatever symbolic or hard link. */

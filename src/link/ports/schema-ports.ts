@@ -18,6 +18,8 @@ export interface SchemaSyncSettings {
    * becomes `CONTEXT.c`. If undefined, subjects keep their names.
    */
   readonly context: string | undefined
+  /** Changes a subject's name, without its context. It also applies to references. */
+  readonly rename?: (name: string) => string
   readonly requestTimeoutMs: number
   /** For each registry. */
   readonly requestsPerSecondMax: number
@@ -60,6 +62,8 @@ export interface SubjectSelection {
    * a round checks the settings and the mode of only a few, in turn.
    */
   readonly isUrgent?: (subject: string) => boolean
+  /** Awaited in every round before a subject is locked, so that the caller can record what it must release. */
+  readonly beforeLock?: (subjects: readonly string[]) => Promise<void>
 }
 
 export interface SubjectResult {
@@ -79,22 +83,20 @@ export interface SubjectResult {
 
 /** Keeps only caches, so a new instance continues after a crash. Calls run one at a time, in order. */
 export interface SchemaSync {
-  /**
-   * Reads the source, and imports and removes a probe schema in the destination. Rejects with SchemaSyncError. `sync`
-   * runs the same probe before its first write.
-   */
+  /** Reads the source, and imports and removes a probe schema in the destination. Rejects with SchemaSyncError. */
   preflight(signal: AbortSignal): Promise<void>
   /**
    * One round. It has a result for each subject that is selected or referenced, and not released. It leaves them in
-   * IMPORT mode. Rejects with SchemaSyncError if a registry as a whole cannot be used.
+   * IMPORT mode, and keeps the destination's next id far above the source's. Rejects with SchemaSyncError if a
+   * registry as a whole cannot be used.
    */
   sync(selection: SubjectSelection, signal: AbortSignal): Promise<readonly SubjectResult[]>
   /**
-   * Moves the destination's next id far above the source's, and lets applications register under the subjects. It
-   * never contacts the source, and can be repeated. Resolves to the errors by subject, or rejects like `sync`.
+   * Lets applications register under the subjects. It never contacts the source, and can be repeated. Resolves to the
+   * errors by subject, or rejects like `sync`.
    */
   release(subjects: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, SchemaSyncError>>
-  /** Closes idle connections. */
+  /** Ends the call in flight. Connections stay open only during a call. */
   close(): void
 }
 

@@ -33,6 +33,11 @@ export const linkAccessProperties = {
     'Files and directories that sasl.oauthbearer.assertion.* properties of links may name. ' +
       'Not set: limited like file references.',
   ),
+  'lockstep.schema.registry.allowed.urls': listRow({
+    mutable: false,
+    doc: 'Exact schema registry URLs that links may use. Not set: any. Empty: none.',
+    check: urls => (urls.every(url => URL.canParse(url)) ? undefined : 'must list URLs such as https://host:8081'),
+  }),
 } as const
 
 function patternProblem(pattern: string): string | undefined {
