@@ -36,6 +36,7 @@ data:
     inter.broker.listener.name=PLAINTEXT
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
     listeners=PLAINTEXT://0.0.0.0:9092
+    lockstep.schema.registry.allowed.urls=
     lockstep.secret.key.file=/etc/lockstep-secret/secret.key
     log.dirs=/var/lib/lockstep/data
     org.apache.kafka.sasl.oauthbearer.allowed.urls=
@@ -87,7 +88,7 @@ spec:
         app.kubernetes.io/instance: lockstep
         app.kubernetes.io/name: lockstep
       annotations:
-        checksum/config: dd00928066249620a4f00b4d5453308bea78163763c20f4648b0ecb851963e23
+        checksum/config: 578f322eea40a8ad331fd1d4e144f5ac6ea54c044b6f7667e69cbb9d9fad1989
     spec:
       terminationGracePeriodSeconds: 60
       enableServiceLinks: false

@@ -16,6 +16,7 @@ data:
     config.providers.file.param.allowed.paths=/etc/lockstep-links
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT
     listeners=PLAINTEXT://0.0.0.0:9092
+    lockstep.schema.registry.allowed.urls=
     log.dirs=/var/lib/lockstep/data
     node.id=1
     org.apache.kafka.sasl.oauthbearer.allowed.urls=
@@ -65,7 +66,7 @@ spec:
         app.kubernetes.io/instance: lockstep
         app.kubernetes.io/name: lockstep
       annotations:
-        checksum/config: a12f7fec0168b66739c7b8f8a6af39287f77ed31a62d875da26caee235a10f44
+        checksum/config: 04fcf8583234c612ca5cde5f871f66156e0b075d156b77db5e85bb6030f30662
     spec:
       terminationGracePeriodSeconds: 30
       enableServiceLinks: false

@@ -16,6 +16,7 @@ export const errorTables: readonly { readonly title: string; readonly source: st
 /** Details that are not a text; every other one is shown as its name in braces. */
 const SAMPLES: Readonly<Record<string, unknown>> = {
   topics: ['{topic}'],
+  subjects: ['{subject}'],
   known: ['{task}'],
   legal: ['{action}', '{action}'],
   need: { operation: '{operation}', resource: '{resource}', name: '{name}' },

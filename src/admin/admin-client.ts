@@ -7,7 +7,8 @@ import type { AdoptGroupResponse, LinkGroupData } from '../rest/schemas/groups.t
 import type { LinkConfigData, LinkData, LinkReport } from '../rest/schemas/links.ts'
 import type { AlterMirrorsResponse, AlterRow, MirrorData, MirrorStateChangeList } from '../rest/schemas/mirrors.ts'
 import type { SourceTopicData, TopicDeletionReport } from '../rest/schemas/source-topics.ts'
-import type { MirrorStatus, OpenState } from '../rest/schemas/states.ts'
+import type { MirrorStatus, OpenState, SubjectState } from '../rest/schemas/states.ts'
+import type { LinkSubjectData, LinkSubjectDataList } from '../rest/schemas/subjects.ts'
 import type { VerificationData } from '../rest/schemas/verification.ts'
 import { type CutoverOptions, cutoverBody, waitForCutover } from './cutover.ts'
 import { pause } from './pause.ts'
@@ -291,6 +292,22 @@ export class AdminClient {
   /** Lists the offsets that the link syncs, with a row per group and partition. */
   listGroups(link: string): Promise<LinkGroupData[]> {
     return this.#list(`${linkPath(link)}/groups`)
+  }
+
+  /** Lists the subjects of schema sync by name. It reads all pages. */
+  async listSubjects(
+    link: string,
+    { state }: { state?: OpenState<SubjectState> | undefined } = {},
+  ): Promise<LinkSubjectData[]> {
+    const subjects: LinkSubjectData[] = []
+    let token: string | undefined
+    do {
+      const query = { state, page_token: token }
+      const page = await this.rest.get<LinkSubjectDataList>(`${linkPath(link)}/subjects`, { query })
+      subjects.push(...page.data)
+      token = page.next_page_token ?? undefined
+    } while (token !== undefined)
+    return subjects
   }
 
   /** Lets the link overwrite the group's offsets that are in CONFLICT. */

@@ -11,9 +11,11 @@ export type {
   Health,
   LinkState,
   MirrorStatus,
+  SubjectState,
   VerificationOutcome,
   VerificationState,
 } from '../rest/schemas/states.ts'
+export type { LinkSubjectData } from '../rest/schemas/subjects.ts'
 export type { VerificationData } from '../rest/schemas/verification.ts'
 export {
   AdminClient,

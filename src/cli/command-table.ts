@@ -24,6 +24,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   group: 'groups whose offsets are synced from the source',
   'consumer-group': 'consumer groups of this cluster',
   acl: 'ACLs that links sync',
+  schema: 'subjects that links sync between schema registries',
   tail: 'records that a restore exported before truncating them',
   node: 'Lockstep nodes of this cluster',
   user: 'users of the REST API',

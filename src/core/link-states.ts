@@ -19,3 +19,13 @@ export type GroupSyncState =
   | 'WAITING'
   | 'OTHER_TYPE'
   | 'FAILED'
+
+export type SubjectState =
+  /** The last round found all versions at the destination. */
+  | 'SYNCED'
+  | 'FAILED'
+  /** The last round did not complete, or none has run on this link coordinator. */
+  | 'UNKNOWN'
+  /** The subject is no longer synced, but the destination's registry still refuses other writers. */
+  | 'PENDING_RELEASE'
+  | 'RELEASED'

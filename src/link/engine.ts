@@ -33,6 +33,7 @@ import {
   type DestinationAdapter,
   type DestinationAdmin,
   NotLinkCoordinator,
+  type OpenSchemaSync,
   type SecretBox,
   type SourceClusterFactory,
   type StateLog,
@@ -105,6 +106,7 @@ export class Engine implements api.LinkEngine {
       clock,
       random,
       tailExports,
+      openSchemaSync: options.openSchemaSync,
       incidents: new IncidentCounts(),
       chains: new KnownChains(),
       heldTopicIds: new Set(),
@@ -300,6 +302,11 @@ export class Engine implements api.LinkEngine {
     return withheldAclChangeViews(this.#readable(), link)
   }
 
+  listSubjects(link: string): readonly api.SubjectView[] {
+    const context = this.#readable()
+    return context.runtime(requireLink(context, link).linkId)?.schemas.status.subjects ?? []
+  }
+
   runTask(link: string, name: string): void {
     runTask(this.#readable(), link, name)
   }
@@ -385,6 +392,8 @@ export interface EngineOptions {
   readonly secrets?: SecretBox
   /** Without it, a restore cannot export the records that it truncates. */
   readonly tailExports?: TailExports
+  /** Without it, links cannot sync schemas. */
+  readonly openSchemaSync?: OpenSchemaSync
   /** How long a reverse waits for transactions that are open in the topic; default 60 s. */
   readonly reverseTransactionWaitMs?: number
   readonly clock: Clock

@@ -10,6 +10,7 @@ import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
 import { Engine, type EngineOptions } from '../link/index.ts'
 import { FrameBuffers } from '../network/frame-buffers.ts'
+import { openSchemaSync } from '../schema-registry/schema-sync.ts'
 import { type KafkaSourceOptions, kafkaSource } from '../source/source-cluster.ts'
 import { NodeTunnels } from '../tunnel/node-tunnels.ts'
 import { openSecretKeyBox } from './secret-key-box.ts'
@@ -51,6 +52,7 @@ export async function linkEngine(
     secrets,
     reverseTransactionWaitMs: settings.reverseTransactionWaitMs,
     tailExports: tailExports(exportDirectory),
+    openSchemaSync: schemaSettings => openSchemaSync(schemaSettings, { secrets, access, clock }),
   })
   return { engine, tunnels: tunnels.inbound }
 }

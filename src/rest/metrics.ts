@@ -286,6 +286,28 @@ export const linkMetricRows: readonly LinkMetric[] = [
       ),
   },
   {
+    name: 'lockstep_schema_subjects',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Subjects of schema sync, by state; absent if the link does not sync schemas',
+    labels: ['link', 'state'],
+    samples: ({ links }) =>
+      links.flatMap(({ name: link, schemas }) =>
+        (schemas?.counts ?? []).map(({ state, count }) => ({ labels: { link, state }, value: count })),
+      ),
+  },
+  {
+    name: 'lockstep_schema_sync_age_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Seconds since the last schema sync without errors began; absent if none is known, or all mirrors stopped',
+    labels: ['link'],
+    samples: ({ links }) =>
+      links.flatMap(({ name: link, schemas }) =>
+        typeof schemas?.ageMs === 'number' ? [{ labels: { link }, value: schemas.ageMs / 1000 }] : [],
+      ),
+  },
+  {
     name: 'lockstep_group_offsets_synced_total',
     ofCoordinator: true,
     type: 'counter',

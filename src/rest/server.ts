@@ -25,6 +25,7 @@ import { linkAclRoutes } from './routes/link-acls.ts'
 import { linkConfigRoutes } from './routes/link-configs.ts'
 import { linkDefinitionRoutes } from './routes/link-definition.ts'
 import { linkPreflightRoutes } from './routes/link-preflight.ts'
+import { linkSubjectRoutes } from './routes/link-subjects.ts'
 import { linkRoutes } from './routes/links.ts'
 import { mirrorRoutes } from './routes/mirrors.ts'
 import { nodeCallRoutes } from './routes/node-calls.ts'
@@ -121,6 +122,7 @@ export function restRoutes(routes: RestApp, context: RestContext): void {
   eventRoutes(routes, context)
   groupRoutes(routes, context)
   linkAclRoutes(routes, context)
+  linkSubjectRoutes(routes, context)
   sourceTopicRoutes(routes, context)
   healthRoutes(routes, context)
   uiRoutes(routes, context)

@@ -39,6 +39,18 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
     }),
   ]),
   'POST /links/west/groups/billing:adopt': { group_id: 'billing', adopted_offsets: 1 },
+  'GET /links/west/subjects': list([
+    {
+      link_name: 'west',
+      subject: 'orders-value',
+      destination_subject: ':.west:orders-value',
+      mirror_topic_name: 'orders',
+      state: 'FAILED',
+      version_count: 3,
+      synced_version_count: 2,
+      reason: 'id 7 means another schema at the destination',
+    },
+  ]),
   'GET /links/west/acls': list([
     {
       link_name: 'west',

@@ -1,4 +1,4 @@
-/** Rows of `lockstep group ...`, `consumer-group ...` and `acl ...`. */
+/** Rows of `lockstep group ...`, `consumer-group ...`, `acl ...` and `schema ...`. */
 import type { CommandRow } from '../command-row.ts'
 import { FORCE, link } from './options.ts'
 
@@ -35,5 +35,19 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
     text: 'list the ACLs that a link has synced, and the changes that it withholds',
     options: [link('the link'), { flags: '--withheld', text: 'list only the changes withheld for stopped mirrors' }],
     load: async () => (await import('../commands/acl/list.ts')).listAcls,
+  },
+  {
+    path: 'schema list',
+    text: 'list the subjects that a link syncs, with their status',
+    options: [
+      link('the link'),
+      {
+        flags: '--state <state>',
+        text: 'list only the subjects in this state',
+        completes: ['SYNCED', 'FAILED', 'UNKNOWN', 'PENDING_RELEASE', 'RELEASED'],
+      },
+    ],
+    examples: ['schema list --link west --state FAILED'],
+    load: async () => (await import('../commands/schema/list.ts')).listSubjects,
   },
 ]

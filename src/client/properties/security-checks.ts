@@ -76,7 +76,7 @@ const hasReference = (text: string): boolean => /\$\{(file|env):/.test(text)
 
 /** Elsewhere, the text of the reference would become the value. */
 export const misplacedReference = (key: string, text: string): string | undefined =>
-  hasReference(text) && !/^(local\.)?(sasl|ssl)\./.test(key)
+  hasReference(text) && !/(^|\.)(sasl|ssl|(basic|bearer)\.auth)\./.test(key)
     ? 'cannot contain a reference: only sasl.* and ssl.* properties resolve references; write the value itself'
     : undefined
 

@@ -18,6 +18,7 @@ export const linkCheckNames = [
   'PEER_LINK',
   'GROUPS',
   'ACLS',
+  'SCHEMA_REGISTRIES',
 ] as const
 
 export type LinkCheckName = (typeof linkCheckNames)[number]

@@ -8,6 +8,7 @@ import type { CutoversApi } from './cutover-api.ts'
 import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 import type { EventsApi } from './event-api.ts'
 import type { LinkHealthView, MirrorHealth } from './health-api.ts'
+import type { SchemaSyncView, SubjectView } from './schema-api.ts'
 import type { SourceTopicsApi } from './source-topics-api.ts'
 import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './statuses.ts'
 import type { VerificationsApi } from './verification-api.ts'
@@ -19,6 +20,7 @@ export { cutoverStates } from './cutover-api.ts'
 export type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 export { everythingKept, type LinkEngineEvent, type NumberedEvent } from './event-api.ts'
 export { healthLevels, type MirrorHealth } from './health-api.ts'
+export type { SchemaSyncView, SubjectView } from './schema-api.ts'
 export type { TopicExplanation } from './source-topics-api.ts'
 export type { LinkState, MirrorSelection, MirrorState, MirrorStatus } from './statuses.ts'
 export type { VerificationView, VerifiedPartitionView } from './verification-api.ts'
@@ -102,6 +104,8 @@ export interface LinkView {
   /** Counts since the node started: the offsets that were synced, and by state those that each round skipped. */
   readonly groupOffsets: { readonly synced: number; readonly skipped: ReadonlyMap<string, number> }
   readonly ownedAcls: number
+  /** Absent if the link neither syncs schemas nor has subjects to release. */
+  readonly schemas?: SchemaSyncView | undefined
   readonly categoryCounts: readonly { readonly category: string; readonly count: number }[]
   readonly tasks: readonly TaskView[]
 }
@@ -254,6 +258,8 @@ export interface AlterMirrorRow {
   readonly sourceLastWriteAgeMs?: number | undefined
   /** Failover: the state and age of each synced group's offsets. */
   readonly groupOffsets?: readonly GroupOffsetAge[]
+  /** Failover with schema sync: the time since the last complete sync began. Null if none is known. */
+  readonly schemaSyncAgeMs?: number | null
   /** Failover: the bytes that the retention after the failover will soon delete. Absent if unknown. */
   readonly retentionBytesAtRisk?: number
   /** Failover: the source's producer ids that this cluster may have issued too. Their producer state is cleared. */
@@ -355,6 +361,8 @@ export interface LinkEngine {
   listOwnedAcls(link: string): OwnedAclView[]
   /** In an order that never widens access when they are applied. Undefined until the source's ACLs are read. */
   listWithheldAclChanges(link: string): WithheldAclChangeView[] | undefined
+  /** In the order of their names, as of the last round of schema sync. */
+  listSubjects(link: string): readonly SubjectView[]
   /** Runs a sync task once more, now. */
   runTask(link: string, task: string): void
   /** The incidents on this node since it started, by kind. Every kind is present. */

@@ -132,6 +132,16 @@ export const linkErrors = {
       'Wait until it ends, or roll it back with lockstep cutover --abort. ' +
       'If the source is lost, fail over its topics, then delete the link with force=true.',
   },
+  LINK_HAS_LOCKED_SUBJECTS: {
+    ...invalid,
+    message: (d: { link: string; subjects: readonly string[]; reason: string }) =>
+      `Cluster link '${d.link}' could not release the subjects ${listed(d.subjects)}: ${d.reason}`,
+    hint: () => "Try again when the destination's schema registry is available. With force=true, they stay locked.",
+  },
+  SCHEMA_REGISTRY_UNUSABLE: {
+    ...invalid,
+    message: (d: { reason: string }) => `Schemas cannot be synced: ${d.reason}`,
+  },
   LINK_BEING_DELETED: {
     ...invalid,
     message: (d: { link: string }) => `Cluster link '${d.link}' is being deleted.`,

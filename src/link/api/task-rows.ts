@@ -21,6 +21,7 @@ const rows = {
   AutoCreateMirror: { whenOff: 'auto.create.mirror.topics.enable is false.' },
   ConsumerOffsetSync: { ...groupSync, healthOrder: 3 },
   ShareGroupOffsetSync: { ...groupSync, healthOrder: 4 },
+  SchemaSync: { whenOff: 'schema.sync.enable is false.', healthOrder: 6 },
   TopicConfigsSync: { isFinalSync: true, healthOrder: 2 },
   PartitionSync: { isFinalSync: true, healthOrder: 1 },
   ChainCheck: {},

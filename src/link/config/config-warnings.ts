@@ -7,6 +7,7 @@ import { matches, type NameFilter, parseNameFilters } from './name-filters.ts'
 import { belongsElsewhere, tunnelWarnings } from './tunnel-configs.ts'
 
 type Overrides = ReadonlyMap<string, string>
+type Noun = 'topic' | 'group' | 'subject'
 
 /** Topic configs of Kafka 2.1 and later that a link can sync. */
 export const syncableTopicConfigs: readonly string[] = `
@@ -33,6 +34,7 @@ export function configWarnings(overrides: Overrides): string[] {
     ...featureWarnings(overrides),
     ...filterWarnings(overrides, 'auto.create.mirror.topics.filters', 'topic'),
     ...filterWarnings(overrides, 'consumer.offset.group.filters', 'group'),
+    ...filterWarnings(overrides, 'schema.sync.subject.filters', 'subject'),
     ...includeWarnings(overrides),
     ...placeholderWarnings(overrides),
   ]
@@ -64,7 +66,7 @@ function featureWarnings(overrides: Overrides): string[] {
   })
 }
 
-function filterWarnings(overrides: Overrides, key: string, noun: 'topic' | 'group'): string[] {
+function filterWarnings(overrides: Overrides, key: string, noun: Noun): string[] {
   const filters = parseNameFilters(overrides.get(key) ?? '', `${noun}Filters`)
   const warnings = filters.flatMap(filter => patternWarning(filter, noun) ?? [])
   const includes = filters.filter(({ filterType }) => filterType === 'INCLUDE')
@@ -95,11 +97,11 @@ function covers(outer: NameFilter, inner: NameFilter): boolean {
 }
 
 /** A group ID may contain any character, a topic name may not. */
-function patternWarning(filter: NameFilter, noun: 'topic' | 'group'): string | undefined {
+function patternWarning(filter: NameFilter, noun: Noun): string | undefined {
   if (filter.patternType === 'REGEX') return regexWarning(filter)
   const suspicious = noun === 'topic' ? /[^\w.-]/ : /[*?^\p{Cc}]|^\s|\s$/u
   if (matchesAll(filter) || !suspicious.test(filter.name)) return undefined
-  const effect = noun === 'topic' ? 'can match no topic' : 'probably matches no group'
+  const effect = noun === 'topic' ? 'can match no topic' : `probably matches no ${noun}`
   const prefix = /^\^?([\w.-]*)\*$/.exec(filter.name)?.[1]
   const spelling = /^\.?$/.test(prefix ?? '')
     ? '"name":"*","patternType":"LITERAL"'

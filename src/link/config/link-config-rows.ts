@@ -10,6 +10,7 @@ import { booleanRow, type ConfigRow, enumRow, intRow, listRow, stringRow } from 
 import { aclFiltersRow } from './acl-filters.ts'
 import { includeListProblem, prefixProblem } from './config-values.ts'
 import { nameFiltersRow } from './name-filters.ts'
+import { schemaConfigRows } from './schema-config-rows.ts'
 import { securityConfigRows } from './security-config-rows.ts'
 import { parseStartOffsetSpec } from './start-offset-spec.ts'
 
@@ -178,7 +179,7 @@ const fetchRows = {
   }),
 }
 
-export const linkConfigRows = { ...generalRows, ...syncRows, ...fetchRows, ...securityConfigRows }
+export const linkConfigRows = { ...generalRows, ...syncRows, ...schemaConfigRows, ...fetchRows, ...securityConfigRows }
 
 export type LinkConfigKey = keyof typeof linkConfigRows
 

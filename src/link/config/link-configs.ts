@@ -13,6 +13,7 @@ import { configWarnings } from './config-warnings.ts'
 import { type LinkConfigKey, linkConfigKeys, linkConfigRows } from './link-config-rows.ts'
 import { linkSchema } from './link-schema.ts'
 import { includesType, parseNameFilters } from './name-filters.ts'
+import { schemaSyncConflict, schemaSyncWarnings } from './schema-config-rows.ts'
 import { impossibleDayProblem, START_KEY, startWarnings, withZone } from './start-offset-spec.ts'
 import { isInbound, tunnelConflict } from './tunnel-configs.ts'
 
@@ -65,7 +66,7 @@ export function parseLinkConfigs(
   for (const [key, text] of translated.properties) {
     try {
       if (!changed.has(key) && !linkConfigRows[key].sensitive) overrides.set(key, text)
-      else if (text === '' && /^(local\.)?ssl\..*\.password$/.test(key)) overrides.delete(key)
+      else if (text === '' && /(^|\.)ssl\..*\.password$/.test(key)) overrides.delete(key)
       else overrides.set(key, storedValue({ key, name: translated.givenNames.get(key) ?? key, text }, secrets))
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error
@@ -83,6 +84,7 @@ export function parseLinkConfigs(
     tunnelConflict(overrides),
     misusedPrefix(overrides),
     misusedTopicTypes(overrides),
+    schemaSyncConflict(overrides),
   ]
   for (const conflict of conflicts)
     if (conflict && !refused.has(conflict.key)) problems.push(linkError('LINK_CONFIG_INVALID', conflict))
@@ -90,6 +92,7 @@ export function parseLinkConfigs(
   const warnings = [
     ...securityWarnings(translated.properties, overrides),
     ...configWarnings(overrides),
+    ...schemaSyncWarnings(overrides),
     ...startWarnings(translated.properties.get(START_KEY) ?? ''),
     ...translated.warnings,
   ]

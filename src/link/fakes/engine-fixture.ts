@@ -8,12 +8,14 @@ import type { CreateLinkRequest } from '../api/engine-api.ts'
 import { Engine } from '../engine.ts'
 import { CrashingProcess } from './crashing-process.ts'
 import { FakeCluster } from './fake-cluster.ts'
+import { FakeRegistries } from './fake-registries.ts'
 import { FakeSource } from './fake-source.ts'
 
 export class EngineFixture {
   readonly clock = new ManualClock()
   readonly source = new FakeSource(this.clock)
   readonly cluster = new FakeCluster()
+  readonly registries = new FakeRegistries()
   process = new CrashingProcess()
   engine: Engine
 
@@ -55,6 +57,7 @@ export class EngineFixture {
       statusLog: this.cluster.statusLog(this.process),
       destination: this.cluster.destination(this.process),
       sources: this.source,
+      openSchemaSync: this.registries.opener(this.process),
       clock: this.clock,
       random: seededRandom(7),
       logger: silentLogger,

@@ -14,13 +14,14 @@ import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
-import type { LinkRecord } from '../state/records/link-record.ts'
+import { differsOnlyInSchemas, type LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { SyncWrites } from '../state/sync-writes.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import type { SyncTask } from '../tasks/sync-task.ts'
 import { SourceActivity } from '../tasks/topics/source-activity.ts'
 import { StrandedRecords } from '../tasks/topics/stranded-records.ts'
@@ -36,6 +37,7 @@ export class LinkRuntime {
   readonly #queue = new SerialQueue()
   readonly #audits = new AuditQueue()
   readonly #mirrors = new Map<string, MirrorTopic>()
+  #link: LinkRecord
   #configs: LinkConfigs
   #mirrorSettings: MirrorSettings
   #connection:
@@ -54,6 +56,7 @@ export class LinkRuntime {
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel
   readonly stranded: StrandedRecords
+  readonly schemas: LinkSchemas
   readonly #writes = new SyncWrites()
   #heldBackBeforeMs = 0
   /** This node was the link coordinator in the last round. */
@@ -66,11 +69,13 @@ export class LinkRuntime {
     this.#onChange = onChange
     this.activity = new SourceActivity(parts.clock)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
+    this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
     this.tunnel = new LinkTunnel(this.#parts, {
       remoteClusterId: () => parts.desired.link(link.linkId)?.remoteClusterId,
       acceptClusterId: clusterId => this.acceptClusterId(clusterId),
       onConnected: () => this.#probe?.health.failure && this.#probe.start(),
     })
+    this.#link = link
     this.#configs = new LinkConfigs(link.configs)
     this.#mirrorSettings = mirrorSettingsOf(this.#configs)
   }
@@ -114,6 +119,7 @@ export class LinkRuntime {
       if (this.#closed) return
       await this.#connect(link)
       this.#coordinate()
+      if (this.schemas.changed()) this.task('SchemaSync')?.start()
       await this.#applyMirrors(mirrors)
     })
   }
@@ -159,6 +165,7 @@ export class LinkRuntime {
     return this.#queue.run(async () => {
       this.#closed = true
       await this.#disconnect()
+      await this.schemas.close()
       await this.tunnel.apply(undefined)
     })
   }
@@ -175,7 +182,9 @@ export class LinkRuntime {
 
   /** Connects, or reconnects if the connection settings changed. Mirrors resume at their log end offsets. */
   async #connect(link: LinkRecord): Promise<void> {
-    if (link.configs !== this.#configs.overrides) {
+    const isChanged = link !== this.#link && !differsOnlyInSchemas(link, this.#link)
+    this.#link = link
+    if (isChanged) {
       this.#configs = new LinkConfigs(link.configs)
       this.#mirrorSettings = mirrorSettingsOf(this.#configs)
       this.#probe?.settingsChanged()
@@ -230,6 +239,7 @@ export class LinkRuntime {
       autoCreation: this.autoCreation,
       activity: this.activity,
       stranded: this.stranded,
+      schemas: this.schemas,
       withheldAclChanges: this.withheldAclChanges,
       writes: this.#writes,
       get configs() {

@@ -30,6 +30,7 @@ import type { MirrorCheck } from '../tasks/promotion/mirror-check.ts'
 import { promoteReady } from '../tasks/promotion/promotion.ts'
 import { isPromoted } from '../tasks/promotion/promotion-units.ts'
 import { confirmsReversals, reversalPeriodMs, reverseMirrors } from '../tasks/reversal/reversal.ts'
+import type { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions } from '../tasks/sync-task.ts'
 import { autoCreateMirrors, retryCreationMs } from '../tasks/topics/auto-create-mirrors.ts'
 import { chainCheckPeriodMs, checkChains } from '../tasks/topics/chain-check.ts'
@@ -56,6 +57,7 @@ export interface TaskedLink {
   readonly autoCreation: AutoCreation
   readonly activity: SourceActivity
   readonly stranded: StrandedRecords
+  readonly schemas: LinkSchemas
   readonly withheldAclChanges: WithheldChanges
   readonly writes: SyncWrites
   mirror(mirrorTopic: string): MirrorTopic | undefined
@@ -93,6 +95,7 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
   const selectsGroups = () => syncsGroups() && link.configs.must('consumer.offset.group.filters') !== ''
   const finalGroups: Round = async (mirrors, signal) =>
     selectsGroups() ? [...(await groupOffsets(mirrors, signal)), ...(await shareOffsets(mirrors, signal))] : []
+  const finalSchemas: Round = (mirrors, signal) => link.schemas.finalSync(mirrors, signal)
   const tasks: Record<TaskName, Omit<SyncTaskOptions, 'name' | 'clock' | 'logger'>> = {
     PartitionSync: { periodMs: () => partitionSyncPeriodMs(link.configs), work: overFollowed(partitions) },
     TopicConfigsSync: {
@@ -108,6 +111,11 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
       retryMs: errors => (errors.every(isRefusal) ? Number.POSITIVE_INFINITY : retryAfterErrorsMs),
       work: aclRound(parts, link),
       isConfigured: () => link.configs.must('acl.sync.enable'),
+    },
+    SchemaSync: {
+      periodMs: () => link.configs.must('schema.sync.ms'),
+      work: signal => link.schemas.sync(signal),
+      isConfigured: () => link.schemas.isActive,
     },
     AutoCreateMirror: {
       periodMs: () =>
@@ -138,7 +146,7 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
     StrandedRecords: { periodMs: () => link.stranded.periodMs, work: strandedRound(link) },
     Promotion: {
       periodMs: () => promotionPeriodMs[isPromoting() ? 'pending' : 'idle'],
-      work: promotionRound(parts, link, [partitions, topicConfigs, finalGroups]),
+      work: promotionRound(parts, link, [finalSchemas, partitions, topicConfigs, finalGroups]),
     },
   }
   return Object.entries(tasks).map(([name, { work, ...options }]) => {

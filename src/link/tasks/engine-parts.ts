@@ -5,7 +5,14 @@ import type { Random } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { OtherNodes } from '../mirror/other-nodes.ts'
 import type { IncidentCounts } from '../mirror/partition/partition-metrics.ts'
-import type { Destination, DestinationAdmin, SecretBox, SourceClusterFactory, TailExports } from '../ports/index.ts'
+import type {
+  Destination,
+  DestinationAdmin,
+  OpenSchemaSync,
+  SecretBox,
+  SourceClusterFactory,
+  TailExports,
+} from '../ports/index.ts'
 import type { KnownChains } from '../remote/status/known-chains.ts'
 import type { DiscoveredTopic } from '../remote/topics/auto-creation.ts'
 import type { DesiredState } from '../state/desired-state.ts'
@@ -34,6 +41,8 @@ export interface EngineParts {
   readonly secrets: SecretBox | undefined
   /** Stores the records that a restore truncates. Without it, they cannot be exported. */
   readonly tailExports: TailExports | undefined
+  /** Without it, schema sync fails. */
+  readonly openSchemaSync: OpenSchemaSync | undefined
   readonly incidents: IncidentCounts
   /** The upstream topics of each mirror of this cluster. */
   readonly chains: KnownChains

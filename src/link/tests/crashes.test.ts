@@ -6,6 +6,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { isControl } from '../../protocol/batches/batch-header.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { syncingSchemas } from '../fakes/fake-registries.ts'
+import { mirroring } from '../fakes/groups-fixture.ts'
 
 /** More effects than any operation has. */
 const effectsMax = 60
@@ -283,4 +285,51 @@ test('a step of a failover that fails is named, and repeated until it succeeds',
   equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
   equal(writable(fixture), true)
   await fixture.engine.stop()
+})
+
+async function schemaFixture(): Promise<EngineFixture> {
+  const fixture = await mirroringFixture()
+  fixture.registries.source.set('orders-value', 1).set('com.acme.Address', 1)
+  return fixture
+}
+
+async function enableSchemaSync(fixture: EngineFixture): Promise<void> {
+  const changes = Object.entries(syncingSchemas).map(([name, value]) => ({ name, value, operation: 'SET' as const }))
+  await fixture.engine.alterLinkConfigs('west', changes, { validateOnly: false })
+  await fixture.settle()
+}
+
+test('a first schema sync that is killed anywhere leaves no lock that a failover cannot release', async () => {
+  const reached = await killedAtEachEffect({
+    fixture: schemaFixture,
+    operation: fixture => enableSchemaSync(fixture).finally(() => fixture.registries.outages.set('source', 'hangs')),
+    check: async (fixture, killedAt) => {
+      await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+      await fixture.settle()
+      deepEqual([...fixture.registries.locked], [], killedAt)
+    },
+  })
+  ok(reached.some(text => text.endsWith('lock subject')))
+})
+
+test('a promote that is killed anywhere stops only with the last schema, and then releases the subjects', async () => {
+  const reached = await killedAtEachEffect({
+    fixture: async () => {
+      const fixture = await mirroring(syncingSchemas)
+      fixture.registries.source.set('orders-value', 1)
+      return fixture
+    },
+    operation: fixture =>
+      fixture.engine.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false }),
+    check: async (fixture, killedAt) => {
+      await fixture.mirrorAll()
+      await fixture.clock.advance(600)
+      await fixture.settle()
+      const { status } = fixture.engine.describeMirror('west', 'orders')
+      ok(status === 'ACTIVE' || status === 'STOPPED', killedAt)
+      equal(fixture.registries.destination.get('orders-value'), 1, killedAt)
+      deepEqual([...fixture.registries.locked], status === 'ACTIVE' ? ['orders-value'] : [], killedAt)
+    },
+  })
+  ok(reached.some(text => text.endsWith('release subject')))
 })

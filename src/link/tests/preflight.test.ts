@@ -46,6 +46,7 @@ test('a preflight lists every check by name, changes nothing and keeps no connec
       'PEER_LINK SKIPPED',
       'GROUPS SKIPPED',
       'ACLS SKIPPED',
+      'SCHEMA_REGISTRIES SKIPPED',
     ],
   )
   equal(fixture.process.effects.length, effects)

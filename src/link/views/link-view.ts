@@ -16,6 +16,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const { shown, ...metrics } = linkMetrics(context, mirrors)
   const staleReason = context.destination.staleReason?.()
   const leftover = leftoverBlocks(link.cutover, mirrors)
+  const schemas = context.runtime(link.linkId)?.schemas
   return {
     name: link.name,
     linkId: link.linkId,
@@ -40,6 +41,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     strandedMirrors: mirrors.filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records).length,
     groupOffsets: context.runtime(link.linkId)?.groupStates.counts ?? { synced: 0, skipped: new Map() },
     ownedAcls: context.desired.ownedAcls(link.linkId).length,
+    schemas: schemas?.isActive ? schemas.status.view(context.clock.nowMs()) : undefined,
     categoryCounts: categoryCounts(mirrors),
     tasks,
   }

@@ -17,6 +17,7 @@ import type {
   MirrorSelection,
   MirrorView,
   OwnedAclView,
+  SubjectView,
   WithheldAclChangeView,
 } from '../../link/api/engine-api.ts'
 import { EventLog } from '../../link/views/event-log.ts'
@@ -155,6 +156,12 @@ export class FakeEngine implements LinkEngine {
   async adoptGroup(link: string, group: string): Promise<number> {
     this.#record('adoptGroup', link, group)
     return 2
+  }
+
+  listSubjects(link: string): SubjectView[] {
+    this.describeLink(link)
+    const synced = { mirrorTopic: 'orders', state: 'SYNCED', versions: 2, syncedVersions: 2, reason: null } as const
+    return ['orders-key', 'orders-value'].map(subject => ({ ...synced, subject, destinationSubject: subject }))
   }
 
   listOwnedAcls(link: string): OwnedAclView[] {

@@ -9,6 +9,7 @@ import { ClusterParams, commonErrors, Flag, LinkParams, listOf } from '../schema
 import { CreateLinkBody, LinkData, LinkDataList, LinkReport } from '../schemas/links.ts'
 import { cutoverSummaryData } from './cutover-status.ts'
 import { lagFieldsOf } from './lag-fields.ts'
+import { schemaSyncData } from './link-subjects.ts'
 
 const operation = operationsOf('links')
 const ROOT = '/kafka/v3/clusters/:cluster_id/links'
@@ -154,6 +155,7 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
     })),
     mirror_health_counts: link.health.mirrorCounts.map(({ level, count }) => ({ health: level, count })),
     ...(link.cutover && { cutover: cutoverSummaryData(link.cutover) }),
+    ...(link.schemas && { schema_sync: schemaSyncData(link.schemas) }),
     link_mode: link.mode,
     bootstrap_servers: [...link.bootstrapServers],
     mirror_problems: link.mirrorProblems.map(({ topic, status, reason }) => ({

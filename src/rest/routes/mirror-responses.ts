@@ -125,6 +125,7 @@ export function alterData(
       reason,
     })),
     source_last_write_age_ms: row.sourceLastWriteAgeMs ?? null,
+    ...(row.schemaSyncAgeMs !== undefined && { schema_sync_age_ms: row.schemaSyncAgeMs }),
     retention_bytes_at_risk: row.retentionBytesAtRisk ?? null,
     overlapping_producer_ids: [...(row.overlappingProducerIds ?? [])],
     warnings: [...(row.warnings ?? [])],

@@ -6,6 +6,7 @@ import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { linkHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
 import { type LinkState, type MirrorStatus, openState } from './states.ts'
+import { SchemaSyncData } from './subjects.ts'
 
 export const CreateLinkBody = Type.Object(
   {
@@ -68,6 +69,8 @@ export const LinkData = item('KafkaLinkData', {
   ),
   /** The link's last cutover. Also absent if it has had none. */
   cutover: Type.Optional(CutoverSummaryData),
+  /** Also absent if the link neither syncs schemas nor has subjects to release. */
+  schema_sync: Type.Optional(SchemaSyncData),
   ...linkHealthFields,
   ...lagFields,
 })

@@ -186,6 +186,8 @@ const AlterMirrorsData = Type.Object({
   ),
   /** promote: an upper bound on the age of the last write at the source; null = none was found in the last minute. */
   source_last_write_age_ms: nullable(Type.Integer()),
+  /** Only in a failover with schema sync: the time since the last complete sync began. Null if none is known. */
+  schema_sync_age_ms: Type.Optional(nullable(Type.Integer())),
   /** failover: bytes that the topic's own retention would delete soon; null = not known, or not a failover. */
   retention_bytes_at_risk: nullable(Type.Integer()),
   /** failover: producer ids of the source that may have been handed out here too, before the barrier. */

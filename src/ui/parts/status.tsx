@@ -18,6 +18,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   PAUSED: 'calm',
   LINK_PAUSED: 'calm',
   STOPPED: 'calm',
+  RELEASED: 'calm',
   NOT_CONFIGURED: 'calm',
   SKIPPED: 'calm',
   UNKNOWN: 'calm',

@@ -18,6 +18,7 @@ import { LinkConfiguration } from './link-configuration.tsx'
 import { LinkCutover } from './link-cutover.tsx'
 import { LinkGroups } from './link-groups.tsx'
 import { LinkMirrors } from './link-mirrors.tsx'
+import { LinkSchemas } from './link-schemas.tsx'
 import { LinkTasks } from './link-tasks.tsx'
 import { CopyMetrics, MirrorCounts, remoteLabel } from './overview.tsx'
 
@@ -27,6 +28,7 @@ const TABS = [
   { tab: 'configuration', text: 'Configuration' },
   { tab: 'groups', text: 'Groups' },
   { tab: 'acls', text: 'ACLs' },
+  { tab: 'schemas', text: 'Schemas' },
   { tab: 'cutover', text: 'Cutover' },
 ] as const
 
@@ -77,7 +79,7 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
       ) : (
         <>
           <nav class="tabs" aria-label="Link sections">
-            {TABS.map(each => (
+            {TABS.filter(each => each.tab !== 'schemas' || link.schema_sync || tab === 'schemas').map(each => (
               <a
                 key={each.tab}
                 href={`${linkHref(name)}/${each.tab}`}
@@ -121,6 +123,8 @@ function Part({
       return <LinkGroups link={name} />
     case 'acls':
       return <LinkAcls link={name} />
+    case 'schemas':
+      return <LinkSchemas link={name} sync={link.schema_sync} />
     case 'cutover':
       return <LinkCutover key={name} link={link} />
     default:

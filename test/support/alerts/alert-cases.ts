@@ -221,6 +221,20 @@ const linkCases: readonly AlertCase[] = [
     labels: 'cluster="east",link="west",task="AclSync"',
   },
   {
+    alert: 'LockstepSchemasNotSynced',
+    series: { [`lockstep_schema_sync_age_seconds{${node},link="west"}`]: '5x9 60+60x30' },
+    quiet: 18,
+    fires: 22,
+    labels: ofLink,
+  },
+  {
+    alert: 'LockstepSubjectsNotReleased',
+    series: { [`lockstep_schema_subjects{${node},link="west",state="PENDING_RELEASE"}`]: forMinutes(30) },
+    quiet: 13,
+    fires: 17,
+    labels: ofLink,
+  },
+  {
     alert: 'LockstepGroupOffsetsConflict',
     series: { [`lockstep_group_offsets_skipped_total{${node},link="west",reason="CONFLICT"}`]: '0x9 1+1x60' },
     quiet: 35,

@@ -140,6 +140,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'storage/log-java',
   'storage/log-kafka',
   'storage/metadata-java',
+  'sync/schema-link',
   'web-ui/ui-client',
   'web-ui/ui-cutover',
   'web-ui/ui-login',

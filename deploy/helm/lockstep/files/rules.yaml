@@ -165,6 +165,24 @@ groups:
           summary: "Task {{ $labels.task }} of link {{ $labels.link }} is failing"
           description: "The task cannot sync at least one config, partition, group offset, ACL or new topic."
           runbook: docs/alerts.md#locksteptaskfailing
+      - alert: LockstepSchemasNotSynced
+        expr: |
+          max by (cluster, link) (lockstep_schema_sync_age_seconds > 300 or lockstep_schema_subjects{state="FAILED"} > 0)
+            unless on (cluster, link) lockstep_link_state{state="PAUSED"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Schemas of link {{ $labels.link }} are not in sync"
+          description: "After a failover, records with a missing schema would be unreadable."
+          runbook: docs/alerts.md#lockstepschemasnotsynced
+      - alert: LockstepSubjectsNotReleased
+        expr: max by (cluster, link) (lockstep_schema_subjects{state="PENDING_RELEASE"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} subjects of link {{ $labels.link }} are still locked"
+          description: "Their topics are writable, but producers cannot register schemas."
+          runbook: docs/alerts.md#lockstepsubjectsnotreleased
       - alert: LockstepGroupOffsetsConflict
         expr: sum by (cluster, link) (increase(lockstep_group_offsets_skipped_total{reason="CONFLICT"}[15m])) > 0
         for: 30m

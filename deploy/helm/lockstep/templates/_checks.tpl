@@ -95,7 +95,7 @@
 {{- $name := index . 1 }}
 {{- $value := index . 2 }}
 {{- $text := toString $value }}
-{{- $isLiteral := and $value (regexMatch `(\.password|\.secret|\.passphrase|keystore\.key|scram\.users)$` $name) (not (contains "${" $text)) }}
+{{- $isLiteral := and $value (regexMatch `(\.password|\.secret|\.passphrase|keystore\.key|scram\.users|auth\.user\.info|auth\.token)$` $name) (not (contains "${" $text)) }}
 {{- $hasLiteral := and (hasSuffix "jaas.config" $name) (regexMatch `(?i)(password|secret\w*|user_[^\s=]+)\s*=\s*["']?[^"'$\s]` $text) }}
 {{- if or $isLiteral $hasLiteral }}
   {{- fail (printf "%s: %s would be stored in a ConfigMap; %s" (first .) $name (last .)) }}

@@ -7,6 +7,7 @@
   "config.providers.file.param.allowed.paths" "/etc/lockstep-links"
   "config.providers.env.param.allowlist.pattern" "LINK_.*"
   "org.apache.kafka.sasl.oauthbearer.allowed.urls" ""
+  "lockstep.schema.registry.allowed.urls" ""
 }}
 {{- if $values.rest.existingSecret }}
   {{- $_ := set $properties "rest.users" "/etc/lockstep-rest/users" }}

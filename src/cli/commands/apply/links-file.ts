@@ -116,6 +116,7 @@ const FILTER_LISTS: ReadonlyMap<string, string> = new Map([
   ['acl.filters', 'aclFilters'],
   ['auto.create.mirror.topics.filters', 'topicFilters'],
   ['consumer.offset.group.filters', 'groupFilters'],
+  ['schema.sync.subject.filters', 'subjectFilters'],
 ])
 
 const plainList = (key: string): string => `"${key}" is a plain list, which belongs under "${FILTER_LISTS.get(key)}:"`

@@ -6,6 +6,7 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { GroupActivity } from '../../tasks/groups/group-activity.ts'
+import type { LinkSchemas } from '../../tasks/schemas/link-schemas.ts'
 import type { AclCreations } from './acl-creations.ts'
 
 /** Longer than the default transaction.timeout.ms, after which the source aborts the transaction of a dead producer. */
@@ -18,12 +19,13 @@ export interface CutoverLink {
   readonly destination: Destination
   readonly configs: LinkConfigs
   readonly groupActivity: GroupActivity
+  readonly schemas: Pick<LinkSchemas, 'isEnabled' | 'status'>
   readonly clock: Clock
   readonly signal: AbortSignal
   /** The selected mirrors that exist. */
   readonly mirrors: readonly MirrorRecord[]
   /** Promotes those that are not stopped, together. */
-  promote(options: { validateOnly: boolean }): Promise<AlterMirrorRow[]>
+  promote(options: { validateOnly: boolean; isPoll?: boolean }): Promise<AlterMirrorRow[]>
 }
 
 /** What only the steps of a running cutover use. */

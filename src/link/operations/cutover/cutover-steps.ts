@@ -10,6 +10,7 @@ import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
 import { leftoverBlockText } from '../../views/cutover-view.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, hasBegunToStop, sourceTopicsOf } from './cutover-link.ts'
 import type { Drain } from './drain.ts'
+import { pendingReleases, schemaBlockers } from './schema-checks.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkedBlocks, liftBlock, liftDenies, prepareBlock, setBlock } from './write-block.ts'
 import { OBSERVING_TIMEOUT_MS_MIN, type WriterPace } from './writer-pace.ts'
@@ -28,6 +29,8 @@ const QUIET_PERIOD_MS_MIN = 1000
 /** The check after the promote is retried this long. The operator waits for it before starting clients. */
 const FINAL_CHECK_MS = 3000
 const FINAL_CHECK_TIMEOUT_MS = 15_000
+/** How long the completion waits for the destination's schema registry to accept the applications' schemas. */
+const RELEASE_MS = 5000
 /** Longer than a broker keeps a request that it forwards to the controller, and than TCP usually retransmits one. */
 const LATE_ACLS_MS = 300_000
 
@@ -103,7 +106,10 @@ async function promote(link: CutoverLink, cutover: CutoverRecord, drain: Drain):
   const refusal = rows.find(row => row.errorMessage)?.errorMessage
   if (refusal) throw new Error(refusal)
   const pending = link.mirrors.filter(({ state }) => state !== 'STOPPED').length
-  return pending > 0 ? `${pending} of ${link.mirrors.length} topics are not writable yet` : undefined
+  if (pending === 0) return undefined
+  const [blocker] = schemaBlockers(link)
+  const cause = blocker ? ` (${blocker.message})` : ''
+  return `${pending} of ${link.mirrors.length} topics are not writable yet${cause}`
 }
 
 async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepResult> {
@@ -114,6 +120,9 @@ async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
   const orphans = cutover.topics.filter(({ mirrorTopic }) => deleted.includes(mirrorTopic))
   const pending = await liftBlock(link, orphans)
   if (pending) return pending
+  const locked = pendingReleases(link)
+  if (locked.length > 0 && link.clock.nowMs() < writableMs + RELEASE_MS) return 'releasing the subjects'
+  warnings.push(...warning('These subjects accept no new schemas until the link has released them', locked))
   const kept = withoutBlocks(cutover.blocks, orphans)
   const leftBehind = link.leftBehind()
   try {

@@ -375,9 +375,10 @@ export class Cutovers implements CutoversApi {
       mirrors,
       configs: runtime.configs,
       groupActivity: runtime.groupStates.activity,
+      schemas: runtime.schemas,
       signal,
-      promote: ({ validateOnly }) => {
-        const options = { selection, validateOnly, together: !validateOnly, signal }
+      promote: ({ validateOnly, isPoll = false }) => {
+        const options = { selection, validateOnly, isPoll, together: !validateOnly, signal }
         return this.#engine.alterMirrors(name, 'promote', options)
       },
     }

@@ -11,6 +11,7 @@ import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-bat
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, sourceTopicsOf } from './cutover-link.ts'
+import { schemaBlockers } from './schema-checks.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkBlock } from './write-block.ts'
 
@@ -150,7 +151,11 @@ async function detectBypass(
 
 /** Returns what a promote would wait for. The cutover waits for it first, while the operator can still abort. */
 async function promoteBlocker(link: CutoverLink, ends: EndOffsets): Promise<string | undefined> {
-  const rows = new Map((await link.promote({ validateOnly: true })).map(row => [row.mirrorTopicName, row]))
+  const [schemas] = schemaBlockers(link)
+  if (schemas) return schemas.message
+  const rows = new Map(
+    (await link.promote({ validateOnly: true, isPoll: true })).map(row => [row.mirrorTopicName, row]),
+  )
   for (const { mirrorTopic, sourceTopic } of link.mirrors) {
     const row = rows.get(mirrorTopic)
     if (row?.errorMessage) return row.errorMessage

@@ -16,6 +16,7 @@ import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
 import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
+import { checkSchemas } from './schema-checks.ts'
 import { readGroups } from './source-groups.ts'
 import { checkTransactions } from './transaction-check.ts'
 import { OBSERVATION_MS, OBSERVING_TIMEOUT_MS_MIN } from './writer-pace.ts'
@@ -91,6 +92,8 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     ]),
     run('acls', 'WARNING', async () => checkAcls(link, await acls)),
     run('users', 'WARNING', async () => checkUsers(link, await acls)),
+    // The dry run of the promote has run a round of schema sync.
+    ...(link.schemas.isEnabled ? [run('schemas', 'FAILED', () => preview.then(() => checkSchemas(link)))] : []),
     ...(request.blockWrites
       ? [
           run('write-block', 'FAILED', async () => [
@@ -115,7 +118,8 @@ export const preventsCutover = (status: string, { strict = false }: CutoverReque
 function checkLink({ view, mirrorViews }: CheckedLink): Finding[] {
   if (mirrorViews.size === 0) return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
   const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
-  return view.tasks.flatMap(({ name, errors }) =>
+  const tasks = view.tasks.filter(({ name }) => name !== 'SchemaSync')
+  return tasks.flatMap(({ name, errors }) =>
     errors.map(({ code, message }) => {
       const isOfOtherTopic = otherTopics.has(/^(?:topic )?(\S+): /.exec(message)?.[1] ?? '')
       const blocksPromote = FINAL_SYNCS.has(name) && code !== 'INVALID_REQUEST_ERROR' && !isOfOtherTopic

@@ -8,6 +8,7 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
+import { checkSchemaChanges } from './check-schema-changes.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 
@@ -45,7 +46,7 @@ function decided(
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const altered = alterConfigs(new LinkConfigs(link.configs), changes, secrets)
   assertSupported(destination, altered.configs)
-  return altered
+  return { ...altered, warnings: [...altered.warnings, ...checkSchemaChanges(link, altered.configs)] }
 }
 
 const isSame = (a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean =>

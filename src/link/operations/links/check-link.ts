@@ -12,13 +12,17 @@ import { aclSyncApis, groupSyncApis } from '../../ports/index.ts'
 import { checkAccess } from '../../remote/checks/access-checks.ts'
 import { checkPeerLink } from '../../remote/checks/peer-checks.ts'
 import { checkReach } from '../../remote/checks/reach-checks.ts'
+import { checkRegistries } from '../../remote/checks/registry-check.ts'
 import { checkTunnel } from '../../remote/checks/tunnel-check.ts'
 import { SourceStatus } from '../../remote/status/source-status.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported, canTakeOver, NO_TAKEOVER } from '../../state/abilities.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'journal' | 'destination' | 'sources' | 'secrets' | 'clock'>
+type Context = Pick<
+  OperationContext,
+  'desired' | 'journal' | 'destination' | 'sources' | 'secrets' | 'clock' | 'openSchemaSync'
+>
 
 /** The results of checking a new link against the remote cluster. */
 export interface CheckedLink {
@@ -75,9 +79,12 @@ export async function checkRemote(context: Context, name: string, link: PlannedL
     const ownClusterId = context.destination.clusterId
     expectedClusterId = await checkTunnel(checks, tunnels, { settings, expectedClusterId, ownClusterId })
   }
-  if (checks.refusal || settings?.direction === 'inbound' || link.configs.must('link.mode') === 'SOURCE')
-    return { checks, remoteClusterId: expectedClusterId, peerLinkId: undefined }
-  return await checkSource(context, checks, { ...link, name, expectedClusterId })
+  const checked =
+    checks.refusal || settings?.direction === 'inbound' || link.configs.must('link.mode') === 'SOURCE'
+      ? { checks, remoteClusterId: expectedClusterId, peerLinkId: undefined }
+      : await checkSource(context, checks, { ...link, name, expectedClusterId })
+  if (!checks.refusal) await checkRegistries(checks, context.openSchemaSync, link.configs)
+  return checked
 }
 
 async function checkSource(

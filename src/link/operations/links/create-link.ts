@@ -12,7 +12,7 @@ import { assertFree, checkRemote, planLink } from './check-link.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 
-type Context = PlannedLinkContext & Pick<OperationContext, 'secrets' | 'published' | 'nodes'>
+type Context = PlannedLinkContext & Pick<OperationContext, 'secrets' | 'published' | 'openSchemaSync' | 'nodes'>
 
 /** How long the creation of a bidirectional link waits for the link to appear in the status topic. */
 const publishedWithinMs = 10_000

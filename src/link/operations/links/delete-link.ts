@@ -14,6 +14,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/records/state-key.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
+import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
 import { assertStoppable, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
@@ -53,7 +54,15 @@ export async function deleteLink(
     await syncOffsetsForFailover(context, link, open)
     await recordIntent(context, link)
   }
-  await finishLinkDeletion(context, link.linkId)
+  const schemas = context.runtime(link.linkId)?.schemas
+  const mayLeaveLocks = options.force || link.deletingSinceMs !== undefined
+  try {
+    await finishLinkDeletion(context, link.linkId, { mayLeaveLocks })
+  } catch (error) {
+    schemas?.keep()
+    throw error
+  }
+  if (schemas?.unreleased) warnings.push(lockedWarning(schemas.unreleased))
   await context.reconcile()
   return { failedOver: open, warnings }
 }
@@ -82,6 +91,10 @@ function writeBlockWarnings({ clock }: Context, { cutover }: LinkRecord): string
   ]
 }
 
+const lockedWarning = ({ subjects, reason }: Unreleased): string =>
+  `The subjects ${listed(subjects)} stay in IMPORT mode at the destination. ` +
+  `Set each to READWRITE with PUT /mode/SUBJECT. They could not be released: ${reason}`
+
 async function retentionWarnings(context: Context, link: LinkRecord, topics: readonly string[]): Promise<string[]> {
   await readSourceRetention(context, link, topics)
   const mirrors = topics.flatMap(topic => context.desired.mirror(link.linkId, topic) ?? []).filter(holdsSourceLog)
@@ -95,7 +108,11 @@ async function retentionWarnings(context: Context, link: LinkRecord, topics: rea
 }
 
 /** Runs the steps after the durable intent. The reconciler repeats them after a crash until the link is deleted. */
-export async function finishLinkDeletion(context: Context, linkId: LinkRecord['linkId']): Promise<void> {
+export async function finishLinkDeletion(
+  context: Context,
+  linkId: LinkRecord['linkId'],
+  { mayLeaveLocks = true } = {},
+): Promise<void> {
   await context.journal.certain()
   for (const creation of context.desired
     .creations()
@@ -108,6 +125,9 @@ export async function finishLinkDeletion(context: Context, linkId: LinkRecord['l
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
     if (!link) return
+    const left = await context.runtime(linkId)?.schemas.releaseAll()
+    if (left && !mayLeaveLocks) throw linkError('LINK_HAS_LOCKED_SUBJECTS', { link: link.name, ...left })
+    if (left) context.logger.warn(lockedWarning(left), { link: link.name })
     const open = openTopics(context, link)
     if (open.length > 0) throw linkError('LINK_HAS_MIRRORS', { link: link.name, topics: open })
     await context.linkChanges.remove(linkId, () => deletionRecords(context, link))

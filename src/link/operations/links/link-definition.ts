@@ -14,6 +14,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import { validateCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
+import { checkSchemaChanges } from './check-schema-changes.ts'
 import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
 import { returningTopic } from './source-topics.ts'
 
@@ -37,6 +38,7 @@ export async function checkDefinition(
   const existing = context.desired.linkByName(request.name)
   const configs = parseDeclaredConfigs(request.configs, existing?.configs ?? new Map(), context.secrets)
   assertSupported(context.destination, configs)
+  if (existing) checkSchemaChanges(existing, configs)
   const wanted = definitionOf(configs.overrides, context.secrets)
   const current = existing ? declaredConfigs(existing.configs, context.secrets) : wanted.configs
   const dialsSource = configs.must('link.mode') !== 'SOURCE' && configs.must('connection.mode') === 'OUTBOUND'

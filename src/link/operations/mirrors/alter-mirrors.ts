@@ -18,6 +18,7 @@ import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
+import { schemasAtFailover, schemasAtPromote } from '../stop/schema-reports.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
 import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
@@ -38,6 +39,8 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly validateOnly: boolean
   /** If the signal aborts before a promote is accepted, the promote is rejected. */
   readonly signal?: AbortSignal
+  /** A cutover repeats this dry run while it waits, so it must not wait for a round of schema sync. */
+  readonly isPoll?: boolean
 }
 
 /** `lagsOf` returns the lags that a description of the mirror shows. */
@@ -134,6 +137,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     run: promoteMirror,
     preview: previewPromote,
     assertAll: assertAllPromotable,
+    prepare: schemasAtPromote,
     ofAll: reportGroups,
     pollsTopics: true,
   },
@@ -174,11 +178,12 @@ async function prepareFailover(
   link: LinkRecord,
   { topics, ...request }: AlterMirrorsRequest & { readonly topics: readonly string[] },
 ): ReturnType<typeof syncOffsetsForFailover> {
+  const withSchemas = schemasAtFailover(context, link.linkId)
   const [report] = await Promise.all([
     (request.validateOnly ? previewOffsetsForFailover : syncOffsetsForFailover)(context, link, topics),
     !keepsRetention(context, link, request) && readSourceRetention(context, link, topics),
   ])
-  return report
+  return row => withSchemas(report(row))
 }
 
 /** The local topics that the peer has mirrored, according to its last read status. They may have no record here. */

@@ -7,6 +7,7 @@ import type { CutoverRecord } from '../../api/cutover-api.ts'
 import { regexFiltersKey } from '../../config/name-filters.ts'
 import { isInbound } from '../../config/tunnel-configs.ts'
 import { cutoverFields, decodedCutover } from './cutover-record.ts'
+import { decodedSchemas, encodedSchemas, type SchemasRecord, schemasFields } from './schemas-record.ts'
 
 export interface LinkRecord {
   readonly linkId: Uuid
@@ -20,6 +21,7 @@ export interface LinkRecord {
   /** The properties that were set explicitly. */
   readonly configs: ReadonlyMap<string, string>
   readonly cutover?: CutoverRecord
+  readonly schemas?: SchemasRecord
 }
 
 /** Newest version that is written and understood. */
@@ -45,6 +47,7 @@ const table = message({
     deletingSinceMs: int64(),
     configs: array(struct({ key: string(), value: string() })),
     cutovers: array(cutoverFields, { tag: 0 }),
+    schemas: array(schemasFields, { tag: 1 }),
   },
 })
 
@@ -60,6 +63,7 @@ export function encodeLinkRecord(record: LinkRecord): Buffer {
       deletingSinceMs: BigInt(record.deletingSinceMs ?? -1),
       configs: [...record.configs].map(([key, value]) => ({ key, value })),
       cutovers: record.cutover ? [record.cutover] : [],
+      schemas: record.schemas ? [encodedSchemas(record.schemas)] : [],
     },
     linkRecordVersion,
   )
@@ -80,5 +84,11 @@ export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
     deletingSinceMs: value.deletingSinceMs < 0n ? undefined : Number(value.deletingSinceMs),
     configs: new Map(value.configs.map(({ key, value: text }) => [key, text])),
     ...(value.cutovers[0] && { cutover: decodedCutover(value.cutovers[0]) }),
+    ...(value.schemas[0] && { schemas: decodedSchemas(value.schemas[0]) }),
   }
+}
+
+/** Schema sync rewrites the record regularly. That is no reason to run the link's other tasks. */
+export function differsOnlyInSchemas({ schemas, ...one }: LinkRecord, { schemas: _, ...other }: LinkRecord): boolean {
+  return schemas !== undefined && encodeLinkRecord(one).equals(encodeLinkRecord(other))
 }

@@ -22,6 +22,7 @@ export interface PromotionParts extends Parts, FinalSyncParts {
   readonly link: FinalSyncParts['link'] & {
     readonly linkId: MirrorRecord['linkId']
     readonly source: SourceCluster
+    readonly schemas: { readonly isEnabled: boolean }
     mirror(mirrorTopic: string): MirrorTopic | undefined
     holdFetching(mirrorTopic: string): Promise<() => void>
   }
@@ -44,7 +45,9 @@ export async function promoteReady(parts: PromotionParts): Promise<void> {
 }
 
 async function promoteUnit(parts: PromotionParts, { records, blockedBy }: PromotionUnit, phase: Phase): Promise<void> {
-  if (!(await isReady(parts, records, blockedBy))) return
+  const before = await mapAll(records, record => checkMirror(parts, record, requested(parts)))
+  // Errors of the last round stay visible until the final syncs have run again; otherwise the reason would alternate.
+  if (!isCaughtUp(before, blockedBy)) return void reportAll(parts, before, blockedBy)
   const errors = await phase.once(syncUnits, parts, records)
   for (const record of records) report(parts, record, { waiting: [], errors })
   if (errors.length > 0) return
@@ -72,7 +75,7 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
     const lasts = () => held.every(nodes => nodes.lasts())
     // The source may have added partitions since the final syncs. The next round creates them.
     const missing = checks.find(check => check.missing !== undefined)?.missing
-    const blocker = blockedBy ?? (missing && `waiting for ${missing}`)
+    const blocker = blockedBy ?? (missing && `waiting for ${missing}`) ?? lateRecords(parts, before, checks)
     if (reportAll(parts, checks, blocker) && (await parts.confirms(checks)) && lasts())
       await decide(parts, checks, records)
   } finally {
@@ -82,14 +85,18 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
 
 const requested = ({ link, signal }: PromotionParts) => ({ source: link.source, signal })
 
-async function isReady(
-  parts: PromotionParts,
-  records: readonly MirrorRecord[],
-  blockedBy: string | undefined,
-): Promise<boolean> {
-  const checks = await mapAll(records, record => checkMirror(parts, record, requested(parts)))
-  // Errors of the last round stay visible until the final syncs have run again; otherwise the reason would alternate.
-  return isCaughtUp(checks, blockedBy) || reportAll(parts, checks, blockedBy)
+/** A record that arrived after the final schema sync began may have a schema that this sync did not see. */
+function lateRecords(
+  { link }: PromotionParts,
+  before: readonly MirrorCheck[],
+  after: readonly MirrorCheck[],
+): string | undefined {
+  if (!link.schemas.isEnabled) return undefined
+  const earlier = new Map(before.map(({ record, highWatermarks }) => [record.topicId, highWatermarks]))
+  const grown = after.find(({ record, highWatermarks }) =>
+    highWatermarks.entries().some(([partition, offset]) => earlier.get(record.topicId)?.get(partition) !== offset),
+  )
+  return grown && `'${grown.record.sourceTopic}' received records during the final schema sync`
 }
 
 /** Reports what each mirror waits for. Returns true if none waits. */

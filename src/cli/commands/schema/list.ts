@@ -1,0 +1,34 @@
+/** `lockstep schema list` */
+
+import type { LinkSubjectData } from '../../../rest/schemas/subjects.ts'
+import type { CommandAction } from '../../command-row.ts'
+import { type Column, printRows, printText, printWarnings } from '../../output.ts'
+import { dateText } from '../../words.ts'
+
+const COLUMNS: readonly Column<LinkSubjectData>[] = [
+  { heading: 'Subject', key: 'subject', fit: 'name', value: row => row.subject },
+  {
+    heading: 'Destination Subject',
+    key: 'destination_subject',
+    fit: 1,
+    value: row => row.destination_subject,
+    onScreen: { text: row => (row.destination_subject === row.subject ? '' : (row.destination_subject ?? '')) },
+  },
+  { heading: 'Mirror Topic', key: 'mirror_topic_name', fit: 2, value: row => row.mirror_topic_name },
+  { heading: 'Versions', key: 'version_count', value: row => row.version_count },
+  { heading: 'Synced', key: 'synced_version_count', value: row => row.synced_version_count },
+  { heading: 'State', key: 'state', value: row => row.state },
+  { heading: 'Reason', key: 'reason', fit: 'note', value: row => row.reason },
+]
+
+export const listSubjects: CommandAction<{ link: string; state?: string }> = async (context, _args, options) => {
+  const { link } = options
+  const { schema_sync: sync } = await context.admin.describeLink(link)
+  const rows = await context.admin.listSubjects(link, { state: options.state?.toUpperCase() })
+  const empty = sync ? 'No subjects are known.' : 'The link does not sync schemas. See schema.sync.enable.'
+  printRows(context, rows, { columns: COLUMNS, empty })
+  if (!sync || context.format !== 'human') return
+  const time = sync.last_sync_time_ms === null ? 'none' : `${dateText(sync.last_sync_time_ms)} UTC`
+  if (context.terminal.outIsScreen) printText(context.terminal, `\nLast complete sync: ${time}`)
+  if (sync.reason !== null) printWarnings(context, [`The last round has no result: ${sync.reason}`])
+}

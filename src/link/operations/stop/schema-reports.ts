@@ -1,0 +1,65 @@
+/** What a promote or failover reports of the link's schemas. */
+import type { Uuid } from '../../../core/uuid.ts'
+import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { withDeadline } from '../../state/deadline.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'runtime' | 'clock'>
+type Report = (row: AlterMirrorRow) => AlterMirrorRow
+
+/** After this long, a dry run reports the previous round. */
+const PREVIEW_MS = 5000
+
+const warned = (row: AlterMirrorRow, ...warnings: string[]): AlterMirrorRow => ({
+  ...row,
+  warnings: [...(row.warnings ?? []), ...warnings],
+})
+
+/** Reads only memory, so that a failover waits for no registry. Call it before the mirrors stop. */
+export function schemasAtFailover({ desired, runtime, clock }: Context, linkId: Uuid): Report {
+  const schemas = runtime(linkId)?.schemas
+  if (!schemas?.isEnabled) return row => row
+  const { status } = schemas
+  const { ageMs } = status.view(clock.nowMs())
+  const age =
+    ageMs === null
+      ? 'No complete schema sync is known, so records may have schemas that the destination registry lacks.'
+      : `The last complete schema sync began ${Math.ceil(ageMs / 1000)} s ago. ` +
+        'Records with a newer schema may be unreadable.'
+  return row => {
+    const mirror = desired.mirror(linkId, row.mirrorTopicName)
+    if (!mirror || row.errorCode !== null) return row
+    const blocker = status.blockerOf(mirror.sourceTopic)
+    return { ...warned(row, age, ...(blocker ? [`Schema sync: ${blocker.message}`] : [])), schemaSyncAgeMs: ageMs }
+  }
+}
+
+/** A dry run first runs the periodic round, which changes no mirror. */
+export async function schemasAtPromote(
+  { desired, runtime, clock }: Context,
+  { linkId }: { readonly linkId: Uuid },
+  { validateOnly, isPoll }: { readonly validateOnly: boolean; readonly isPoll?: boolean },
+): Promise<Report> {
+  const link = runtime(linkId)
+  if (!link?.schemas.isEnabled) return row => row
+  const round = async () => await link.task('SchemaSync')?.runNow()
+  const isLate =
+    validateOnly &&
+    !isPoll &&
+    (await withDeadline(clock, PREVIEW_MS, round).then(
+      () => false,
+      () => true,
+    ))
+  const { status } = link.schemas
+  return row => {
+    const mirror = desired.mirror(linkId, row.mirrorTopicName)
+    if (!mirror || row.errorCode !== null) return row
+    const blocker = status.blockerOf(mirror.sourceTopic)?.message
+    if (blocker === undefined)
+      return isLate
+        ? warned(row, `A round of schema sync takes over ${PREVIEW_MS / 1000} s. A promote waits for one.`)
+        : row
+    const partitions = row.partitions.map(one => ({ ...one, waitingFor: one.waitingFor ?? 'schema sync' }))
+    return { ...warned(row, `The promote waits for schema sync: ${blocker}`), partitions }
+  }
+}
