@@ -18,6 +18,7 @@ import {
 } from '../ports/index.ts'
 import { CrashingProcess } from './crashing-process.ts'
 import { FakeCluster } from './fake-cluster.ts'
+import { FakeRegistries } from './fake-registries.ts'
 import { FakeSource } from './fake-source.ts'
 
 const NODES = [1, 2] as const
@@ -48,6 +49,7 @@ export class TwoNodes {
   readonly cluster = new FakeCluster()
   /** Index = partition; partitions beyond are led in turn. */
   readonly leaders: NodeId[] = []
+  readonly registries = new FakeRegistries()
   /** Nodes that read nothing more of the state for now. */
   readonly behind = new Set<NodeId>()
   /** Nodes that answer no calls. */
@@ -115,6 +117,7 @@ export class TwoNodes {
       destination: this.#destination(node),
       nodes: this.#otherNodes(node),
       sources: this.source,
+      openSchemaSync: this.registries.opener(new CrashingProcess()),
       clock: this.clock,
       random: seededRandom(node),
       logger: silentLogger,

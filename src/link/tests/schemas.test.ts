@@ -7,6 +7,7 @@ import { topicOfSubject } from '../config/schema-settings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { syncingSchemas } from '../fakes/fake-registries.ts'
 import { mirroring } from '../fakes/groups-fixture.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { SubjectRules } from '../tasks/schemas/subject-rules.ts'
 
@@ -177,6 +178,28 @@ test('after a restart without registries, a failover reports the age, and the re
   fixture.registries.outages.delete('destination')
   await round(fixture)
   deepEqual(states(fixture), ['UNKNOWN', 'RELEASED', 'UNKNOWN'])
+})
+
+test('the sync needs upgraded nodes, and a new coordinator knows its age and locks but claims no subject', async () => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  const { engines, registries } = nodes
+  const create = () =>
+    engines[1].createLink(linkRequest('west', syncingSchemas), { validateOnly: false, validateLink: true })
+  nodes.older.add(2)
+  await rejects(create(), /schema.sync.enable.*node 2 runs a release before/)
+  nodes.older.clear()
+  registries.source.set('orders-value', 1)
+  await create()
+  await nodes.advance(3000)
+  registries.outages.set('source', 'hangs')
+  nodes.changeCoordinator()
+  await nodes.advance(1000)
+  equal(engines[2].describeLink('west').schemas?.ageMs, 4000)
+  equal(engines[2].listSubjects('west')[0]?.state, 'UNKNOWN')
+  await engines[2].deleteLink('west', { force: false, validateOnly: false })
+  deepEqual([...registries.locked], [])
+  await nodes.stop()
 })
 
 test('a paused link copies nothing and claims nothing, but releases', async () => {

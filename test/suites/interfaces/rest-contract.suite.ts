@@ -200,6 +200,7 @@ test('errors: status, code and message are those of the contract', { skip }, asy
 test('our own additions: groups, ACLs and history of a link, preflight, tasks, reports', { skip }, async () => {
   await read(`${L}/groups`, own.linkGroupList)
   await read(`${L}/acls`, own.linkAclList)
+  await read(`${L}/subjects`, own.linkSubjectList)
   await read(`${L}/mirrors/orders/history`, own.historyList)
   await refused({ method: 'POST', path: `${L}/groups/none:adopt` }, [400, 40002])
   await send({ method: 'POST', path: `${L}/tasks/PartitionSync:run` }, 204)

@@ -42,10 +42,11 @@ before(async () => {
   west = await startFakeRegistry({ authorization: `Basic ${btoa(USER_INFO)}` })
   east = await startFakeRegistry({ authorization: 'Bearer east-token' })
   const { root } = await installedPackage()
+  const env = { LINK_TOKEN: 'east-token' }
   const properties = { 'lockstep.schema.registry.allowed.urls': `${west.url},${east.url}` }
   ;[source, node] = await opened.all<[LockstepNode, LockstepNode]>([
-    LockstepNode.start({ root }),
-    LockstepNode.start({ root, properties, env: { LINK_TOKEN: 'east-token' } }),
+    LockstepNode.start({ root, env }),
+    LockstepNode.start({ root, properties, env }),
   ])
   admin = new AdminClient({ url: node.rest.origin })
   for (const topic of TOPICS) {
@@ -140,4 +141,32 @@ test('deleting the link releases the remaining subjects without the source regis
   await admin.deleteLink('west', { force: true })
   for (const subject of ['clicks-value', 'com.acme.Address']) east.register(subject, schema('afterDeletion'))
   ok(!node.output.includes('registry-password') && !node.output.includes('east-token'))
+})
+
+test('a reverse moves the lock to the other registry, and is refused while schemas are not confirmed', async () => {
+  west.intercept = undefined
+  await source.rest.call('POST', '/topics', { topic_name: 'stock', partitions_count: 1 })
+  west.register('stock-value', schema('stock'))
+  const peer = new AdminClient({ url: source.rest.origin })
+  const here = configs({ 'link.mode': 'BIDIRECTIONAL' })
+  const swap = (key: string) =>
+    key.replace(/source|destination/, side => (side === 'source' ? 'destination' : 'source'))
+  const there = Object.fromEntries(Object.entries(here).map(([key, value]) => [swap(key), value]))
+  await admin.createLink('twin', { configs: here })
+  await peer.createLink('twin', { configs: { ...there, 'bootstrap.servers': node.bootstrap } })
+  await admin.createMirror('twin', 'stock')
+  const reverse = async (side: AdminClient, validateOnly = false) =>
+    (await side.alterMirrors('twin', 'reverse-and-start-mirror', ['stock'], { validateOnly }))[0]?.error_message
+  const isLocked = () => [west, east].map(registry => registry.modes.get('stock-value') === 'IMPORT')
+  west.intercept = (_request, response) => Boolean(response.writeHead(401).end())
+  await eventually(async () => match((await reverse(admin, true)) ?? '', /cannot be reversed: the schemas.*source/))
+  west.intercept = undefined
+  await eventually(async () => equal(await reverse(admin), null))
+  await eventually(() => deepEqual(isLocked(), [true, false]))
+  east.register('stock-value', schema('stock2'))
+  await eventually(async () => equal(await reverse(peer), null))
+  await eventually(() => deepEqual(isLocked(), [false, true]))
+  west.register('stock-value', schema('stock3'))
+  await eventually(() => deepEqual(ids(east, 'stock-value'), ids(west, 'stock-value')))
+  equal(new Set(ids(east, 'stock-value')).size, 3)
 })

@@ -44,6 +44,11 @@ export const linkAclList = listOf(
   item('KafkaLinkAclData', { principal: filled, operation: filled }),
 )
 
+export const linkSubjectList = listOf(
+  'KafkaLinkSubjectDataList',
+  item('KafkaLinkSubjectData', { subject: filled, state: filled }),
+)
+
 export const historyList = listOf(
   'KafkaMirrorStateChangeList',
   item('KafkaMirrorStateChange', {

@@ -69,6 +69,7 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('group list --link west', /^No groups\.\n$/),
   invocation('group adopt nobody --link west', /^Error: /, { status: 1 }),
   invocation('acl list --link west', /^No ACLs\.\n$/),
+  invocation('schema list --link west', /^The link does not sync schemas\./),
   invocation('cutover --link west --dry-run', /Ready to cut over 2 topics/, { later: true }),
   invocation('mirror promote orders --link west --dry-run', /orders/),
   invocation('mirror promote orders --link west --wait=110s', /orders/),

@@ -129,6 +129,9 @@ async function assertReversible(
     const details = { error: linkErrorOf(health.failure), reason: health.message ?? '' }
     throw linkError('SOURCE_NOT_AVAILABLE', { link: link.name, ...details })
   }
+  // The final schema sync would wait while neither topic is writable.
+  const schemas = runtime.schemas.isEnabled ? runtime.schemas.status.blockerOf(record.sourceTopic) : undefined
+  if (schemas) throw refuse(schemas.message)
   return await querySource(link.name, async () => {
     const peer = peerOf(await status.newest(), link, destination.clusterId)
     if (peer.kind === 'problem') throw refuse(peer.message)
