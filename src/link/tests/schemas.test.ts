@@ -218,7 +218,9 @@ test('an excluded subject is released, and the context cannot change under locke
   await set(fixture, 'schema.sync.subject.filters', JSON.stringify({ subjectFilters }))
   deepEqual([locked(fixture), states(fixture).length], [['orders-value', 'payments-value'], 2])
   await rejects(set(fixture, 'schema.sync.destination.context', 'west'), /has locked 2 subject/)
+  fixture.registries.outages.set('destination', 'hangs')
   match((await set(fixture, 'schema.sync.destination.url', 'http://other')).warnings.join(), /stay in IMPORT mode/)
+  deepEqual(states(fixture), ['UNKNOWN', 'UNKNOWN'])
 })
 
 test('a link with locked subjects is deleted only with force while its registry is down', async () => {

@@ -157,15 +157,18 @@ test('a reverse moves the lock to the other registry, and is refused while schem
   await admin.createMirror('twin', 'stock')
   const reverse = async (side: AdminClient, validateOnly = false) =>
     (await side.alterMirrors('twin', 'reverse-and-start-mirror', ['stock'], { validateOnly }))[0]?.error_message
-  const isLocked = () => [west, east].map(registry => registry.modes.get('stock-value') === 'IMPORT')
+  const isLocked = async () => {
+    for (const { rest } of [source, node]) await rest.call('POST', '/links/twin/tasks/Reversal:run')
+    return [west, east].map(registry => registry.modes.get('stock-value') === 'IMPORT')
+  }
   west.intercept = (_request, response) => Boolean(response.writeHead(401).end())
   await eventually(async () => match((await reverse(admin, true)) ?? '', /cannot be reversed: the schemas.*source/))
   west.intercept = undefined
   await eventually(async () => equal(await reverse(admin), null))
-  await eventually(() => deepEqual(isLocked(), [true, false]))
+  await eventually(async () => deepEqual(await isLocked(), [true, false]))
   east.register('stock-value', schema('stock2'))
   await eventually(async () => equal(await reverse(peer), null))
-  await eventually(() => deepEqual(isLocked(), [false, true]))
+  await eventually(async () => deepEqual(await isLocked(), [false, true]))
   west.register('stock-value', schema('stock3'))
   await eventually(() => deepEqual(ids(east, 'stock-value'), ids(west, 'stock-value')))
   equal(new Set(ids(east, 'stock-value')).size, 3)

@@ -149,6 +149,9 @@ export class LinkSchemas {
     if (this.#opened?.text === this.#text) return this.#opened.sync
     const { openSchemaSync } = this.#parts
     if (!openSchemaSync) throw new SchemaSyncError('configuration', 'this node cannot connect to schema registries')
+    // The last results may be those of another registry or context.
+    this.#round = undefined
+    this.#status = undefined
     this.#opened?.sync.close()
     this.#opened = { text: this.#text, sync: openSchemaSync(schemaSyncSettings(this.#configs())) }
     return this.#opened.sync
