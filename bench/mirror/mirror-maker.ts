@@ -46,6 +46,11 @@ export class MirrorMaker {
     return new MirrorMaker(await startProcess('java', args, { cwd: folder }), folder)
   }
 
+  /** Its mm2.properties. */
+  get file(): string {
+    return join(this.#folder, 'mm2.properties')
+  }
+
   get pid(): number {
     return this.#process.pid
   }

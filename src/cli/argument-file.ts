@@ -1,5 +1,5 @@
 import { messageOf } from '../core/errors.ts'
-import { readUserTextSync } from '../core/user-file.ts'
+import { readUserStream, readUserTextSync } from '../core/user-file.ts'
 import { UsageError } from './usage-error.ts'
 
 /** Reads a file that an option names. A file that cannot be read is a usage error. */
@@ -10,3 +10,7 @@ export function readArgumentFile(path: string): string {
     throw new UsageError(messageOf(error))
   }
 }
+
+/** /dev/stdin cannot be opened if it is a socket, as it is for a child process of Node. */
+export const readStdin = (): Promise<string> =>
+  readUserStream('stdin', process.stdin).catch(error => Promise.reject(new UsageError(messageOf(error))))

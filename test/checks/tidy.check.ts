@@ -28,7 +28,8 @@ const LAYERS: Record<string, readonly string[]> = {
   tunnel: ['core', 'protocol', 'network', 'client', 'source/source-apis.ts', 'link/ports/index.ts'],
   rest: ['core', 'link/index.ts', 'link/api/engine-api.ts'],
   admin: ['core/address-attempt.ts', 'core/cutover-settings.ts', 'core/mirror-actions.ts', 'rest/schemas'],
-  cli: ['core', 'admin', 'protocol/batches', 'rest/schemas'],
+  'mirror-maker': ['core', 'client/properties', 'link/config'],
+  cli: ['core', 'admin', 'mirror-maker', 'protocol/batches', 'rest/schemas'],
   demo: ['core', 'protocol', 'network', 'client', 'admin', 'rest/schemas'],
   'kill-switch': [
     'core',

@@ -46,6 +46,12 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
   'link task run': read('link task run west AclSync'),
   apply: read('apply -f src/cli/fakes/links.yaml --dry-run', 'apply -f src/cli/fakes/links.yaml'),
   export: read('export --link west'),
+  'import mirror-maker': read(
+    'import mirror-maker src/mirror-maker/fakes/mm2.properties',
+    'import mirror-maker src/mirror-maker/fakes/mm2.properties --target east',
+    'import mirror-maker src/mirror-maker/fakes/connectors.json',
+    'import mirror-maker src/mirror-maker/fakes/strimzi.yaml',
+  ),
   'mirror create': read('mirror create orders --link west'),
   'mirror list': read('mirror list', 'mirror list --link west --mirror-status failed'),
   'mirror describe': read('mirror describe orders --link west', 'mirror describe payments --link west'),

@@ -31,4 +31,27 @@ export const FILE_COMMANDS: readonly CommandRow[] = [
     examples: ['export > links.yaml'],
     load: async () => (await import('../commands/apply/export.ts')).exportLinks,
   },
+  {
+    path: 'import mirror-maker',
+    text: "print a file for apply from MirrorMaker 2's properties, connector JSON or Strimzi resource",
+    argument: '<file...>',
+    completes: ['files'],
+    options: [
+      { flags: '--target <alias>', text: 'import the flows to this cluster; required if there are several targets' },
+      {
+        flags: '--kafka-version <version>',
+        text: "Kafka version of MirrorMaker, whose defaults changed in 4.0 (default: the resource's version, or 4)",
+      },
+      {
+        flags: '--secrets-dir <dir>',
+        text: 'directory on the nodes that references to secrets name (default: /etc/lockstep/links)',
+      },
+    ],
+    examples: [
+      'import mirror-maker mm2.properties > links.yaml',
+      'import mirror-maker source.json checkpoint.json --kafka-version 3.9',
+      'import mirror-maker mirror-maker.yaml --target east',
+    ],
+    load: async () => (await import('../commands/import-mirror-maker.ts')).importMirrorMaker,
+  },
 ]

@@ -10,7 +10,7 @@ const STORED = `\${stored}`
 const REFERENCE = /^\$\{(file|env):[^{}]+\}$/
 const CERTIFICATES = /^(-----BEGIN CERTIFICATE-----[\w+/=\s]+-----END CERTIFICATE-----\s*)+$/
 /** Any other JAAS option counts as a secret. */
-const PUBLIC_OPTION =
+export const PUBLIC_OPTION =
   /^(username|tokenauth|clientId|scope|extension_(logicalCluster|identityPoolId)|principal|serviceName|keyTab|useKeyTab|storeKey|ticketCache|useTicketCache|renewTGT|doNotPrompt|refreshKrb5Config|debug|aws(ProfileName|RoleArn|RoleSessionName|StsRegion|MskRegionProvider))$/
 
 type Properties = ReadonlyMap<string, string>

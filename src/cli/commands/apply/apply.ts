@@ -1,12 +1,10 @@
 /** `lockstep apply`: validates all changes that links files call for, prints them and then makes them. */
-import { messageOf } from '../../../core/errors.ts'
 import { printableLine } from '../../../core/printable.ts'
-import { readUserStream } from '../../../core/user-file.ts'
+import { readStdin } from '../../argument-file.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { EXIT, PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
 import { printReport } from '../../output.ts'
-import { UsageError } from '../../usage-error.ts'
 import { counted } from '../../words.ts'
 import { execute } from './execute.ts'
 import { problemList, readLinksFiles } from './links-file.ts'
@@ -54,10 +52,6 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
   if (failures.length > 0) throw new PartlyFailed(problemList('the cluster does not match the file:', failures))
   return options.check && changes.length > 0 ? EXIT.partly : EXIT.ok
 }
-
-/** /dev/stdin cannot be opened if it is a socket, as it is for a child process of Node. */
-const readStdin = (): Promise<string> =>
-  readUserStream('stdin', process.stdin).catch(error => Promise.reject(new UsageError(messageOf(error))))
 
 function changesIn({ declared: { name, origin }, link, mirrors }: LinkPlan): Change[] {
   const ofMirrors = mirrors.map(({ action, topic, configs, declared }) => ({
