@@ -30,6 +30,7 @@ export function linkOf(flow: Flow, report: Report, { name, secretsDir, version }
   const { sourceConnector, checkpointConnector } = flow
   const connector = sourceConnector ?? checkpointConnector ?? new Map()
   const context = { place: flow, report, isBeforeKafka4: /^[23](\.|$)/.test(version ?? flow.version?.value ?? '') }
+  const errorsOfOthers = report.errorCount
   const connection = connectionConfigs(connector, report, `${secretsDir}/${name}`)
   const errorsBefore = report.errorCount
   const policy = policyOf(connector, context)
@@ -57,7 +58,8 @@ export function linkOf(flow: Flow, report: Report, { name, secretsDir, version }
         report.warn(state, 'This connector is not running, but the link will. Set cluster.link.paused to prevent that.')
     report.skipRest(one)
   }
-  validate(configs, context)
+  // A connection property that was refused would be reported again, as missing.
+  if (errorsBefore === errorsOfOthers) validate(configs, context)
   return { name, configs, ...(isExact && topics?.byName.length ? { mirrors: topics.byName } : {}) }
 }
 
@@ -174,7 +176,21 @@ function aclSync(
 }
 
 /** A checkpoint connector has its own copy of these, which a link cannot have. */
-const SHARED_KEYS = ['topics', 'topics.exclude', 'replication.policy.class', 'replication.policy.separator']
+const SHARED_KEY =
+  /^(source\.cluster\.|topics$|topics\.(exclude|blacklist)$|topic\.filter\.class$|replication\.policy\.)/
+
+function compareConnectors(source: Connector, checkpoint: Connector, report: Report): void {
+  for (const key of new Set([...source.keys(), ...checkpoint.keys()].filter(one => SHARED_KEY.test(one)))) {
+    const [first, second] = [source.get(key), checkpoint.get(key)]
+    const setting = second ?? (key.startsWith('replication.') ? first : undefined)
+    if (!setting || first === second) continue
+    if (first?.value === second?.value) report.skip(setting, 'repeated')
+    else {
+      report.take(checkpoint, key)
+      report.warn(setting, `The two connectors differ in ${key}. The link follows the source connector.`)
+    }
+  }
+}
 
 function offsetSync(flow: Flow, context: PolicyContext): Configs {
   const { report } = context
@@ -186,23 +202,7 @@ function offsetSync(flow: Flow, context: PolicyContext): Configs {
     )
     return {}
   }
-  for (const [key, setting] of connector) {
-    const other = sourceConnector?.get(key)
-    if (
-      other !== setting &&
-      other?.value === setting.value &&
-      /^(source|target)\.cluster\.|^topics|^replication\.policy/.test(key)
-    )
-      report.skip(setting, 'repeated')
-  }
-  for (const key of sourceConnector ? SHARED_KEYS : []) {
-    const [own, other] = [connector.get(key), sourceConnector?.get(key)]
-    if (own?.value !== other?.value && (own || key.startsWith('replication.')))
-      report.warn(
-        report.take(connector, key) ?? other ?? flow,
-        `The two connectors differ in ${key}. The link syncs the offsets of all its mirrors, under their names.`,
-      )
-  }
+  if (sourceConnector && sourceConnector !== connector) compareConnectors(sourceConnector, connector, report)
   const errorsBefore = report.errorCount
   const groupFilters = selectGroups(connector, context)
   const sync = taskOf(connector, report, { name: 'sync.group.offsets', key: 'consumer.offset.sync.ms', isOn: false })

@@ -173,6 +173,23 @@ test('a connector is found in every shape', () => {
   }
 })
 
+test('a checkpoint connector is paired with its source connector, and their differences are reported', () => {
+  const connector = (role: string, more: object): string =>
+    JSON.stringify({ 'connector.class': `Mirror${role}Connector`, 'source.cluster.bootstrap.servers': 'a:1', ...more })
+  const checkpoint = connector('Checkpoint', {
+    'sync.group.offsets.enabled': true,
+    topics: 'b',
+    'replication.factor': 3,
+  })
+  const { links, configs, warnings, unused } = imported(`[${connector('Source', { topics: 'a' })},\n${checkpoint}]`)
+  deepEqual([links.length, configs['consumer.offset.sync.enable']], [1, true])
+  match(warnings, /^2: The two connectors differ in topics/m)
+  match(unused, /f:2: replication\.factor - .*ignores/)
+})
+
+test('an invalid address is reported once', () =>
+  match(dedicated('A.bootstrap.servers=a').errors, /^4: .* must list host:port, not "a"\.$/))
+
 const v1beta2 = (authentication: string): string => `apiVersion: kafka.strimzi.io/v1beta2
 kind: KafkaMirrorMaker2
 spec:

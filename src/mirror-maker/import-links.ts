@@ -54,7 +54,8 @@ const targetAddress = (flow: Flow): string | undefined =>
 
 /** True for JSON and for Kubernetes resources. Any other text is read as properties. */
 const isDocument = (text: string): boolean =>
-  /^[[{]/.test(text.replace(/^[ \t]*#.*/gm, '').trimStart()) || /^[ -]*["']?(apiVersion|kind)["']? *:/m.test(text)
+  /^[[{]/.test(text.replace(/^[ \t]*(#|\/\/).*/gm, '').trimStart()) ||
+  /^[ -]*["']?(apiVersion|kind)["']? *:/m.test(text)
 
 function readDeployments(files: ReadonlyMap<string, string>, options: ImportOptions): Deployment[] {
   const found = { connectors: [] as FoundConnector[], deployments: [] as Deployment[], others: [] as Setting[] }

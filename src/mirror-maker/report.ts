@@ -28,18 +28,24 @@ const HEADINGS: Readonly<Record<UnusedReason, string>> = {
 const RUNTIME =
   /^(name|connector\.class|clusters|tasks\..*|task\..*|worker\..*|errors\..*|rest\..*|listeners|plugin\..*|dedicated\..*|connector\.client\..*|config\.action\.reload|(offset|config|status)\.(storage|flush)\..*|(checkpoints|heartbeats|offset-syncs)\.topic\..*|emit\..*|refresh\.groups\..*|offset\.lag\.max|exactly\.once\..*|transaction\.boundary.*|topic\.creation\..*|(key|value|header)\.converter.*|(consumer\.poll|admin)\.timeout\.ms|(source\.)?(producer|consumer|admin)\..*|forwarding\.admin\.class|use\.incremental\.alter\.configs|add\.source\.alias\.to\.metrics|metrics?\..*|scheduled\.rebalance\..*)$/
 
+/** The import takes these from the connector that reads them, so they remain only in the other one. */
+const OF_ONE_CONNECTOR =
+  /^(replication\.factor|groups(\.exclude)?|(sync\.(topic\.\w+|group\.offsets)|refresh\.topics)\.(enabled|interval\.seconds))$/
+
 /** `key` is the name under which a connector receives the setting. */
-function reasonOf(key: string, setting: Setting): UnusedReason {
+function reasonOf(key: string): UnusedReason {
   if (key.startsWith('target.')) return 'target'
   if (RUNTIME.test(key.replace(/^source\.cluster\./, '')) || isClientOnly(key)) return 'runtime'
-  return key.startsWith('source.cluster.') || setting.key.includes('->') ? 'ineffective' : 'unknown'
+  return key.startsWith('source.cluster.') || key.includes('->') || OF_ONE_CONNECTOR.test(key)
+    ? 'ineffective'
+    : 'unknown'
 }
 
 const idOf = (setting: Setting): string => `${placeText(setting)}: ${setting.name}`
 
 /** A line of a broken multi-line secret is read as a name, so only names of the usual form are shown. */
 const isShown = ({ name, value, unused }: Setting, reason: UnusedReason): boolean =>
-  reason !== 'unknown' || unused === 'unknown' || (value !== '' && /^[\w>-]+(\.[\w>-]+)+$/.test(name))
+  reason !== 'unknown' || unused === 'unknown' || (value !== '' && /^"?[\w>-]+(\.[\w>-]+)+"?$/.test(name))
 
 export class Report {
   readonly #findings = new Map<string, Finding>()
@@ -66,7 +72,7 @@ export class Report {
 
   /** Gives a reason to each setting of the connector, in case no link takes it. */
   skipRest(connector: Connector | undefined): void {
-    for (const [key, setting] of connector ?? []) this.skip(setting, reasonOf(key, setting))
+    for (const [key, setting] of connector ?? []) this.skip(setting, reasonOf(key))
   }
 
   error(place: Place, text: string): void {

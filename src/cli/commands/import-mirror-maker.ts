@@ -10,7 +10,7 @@ import { singleLine, wrapText } from '../text-width.ts'
 import { UsageError } from '../usage-error.ts'
 import { counted } from '../words.ts'
 import { formatYaml } from '../yaml-output.ts'
-import { readYaml, type YamlDocument, YamlError } from './apply/yaml-reader.ts'
+import { pastingProblems, readYaml, type YamlDocument, YamlError } from './apply/yaml-reader.ts'
 
 interface Options {
   readonly target?: string
@@ -57,6 +57,8 @@ function translate(files: ReadonlyMap<string, string>, options: Options): Import
     throw new UsageError(`--kafka-version must be a version such as 3.9, not "${version}"`)
   if (!/^\/[^:{}"\\]*$/.test(secretsDir))
     throw new UsageError('--secrets-dir must be an absolute path without : { } " or \\')
+  const [pasted] = [...files].flatMap(([file, text]) => pastingProblems(text, file))
+  if (pasted) throw new UsageError(pasted)
   try {
     return importLinks(files, { target, version, secretsDir: secretsDir.replace(/\/+$/, ''), readDocuments })
   } catch (error) {

@@ -9,7 +9,7 @@ import { printableLine } from '../../../core/printable.ts'
 import type { PropertyOrigins } from '../../../core/property-origins.ts'
 import { readArgumentFile } from '../../argument-file.ts'
 import { UsageError } from '../../usage-error.ts'
-import { type Path, readYaml, type YamlDocument, YamlError } from './yaml-reader.ts'
+import { type Path, pastingProblems, readYaml, type YamlDocument, YamlError } from './yaml-reader.ts'
 
 /** What links and mirrors have in common. */
 export interface Declaration {
@@ -86,11 +86,7 @@ function refuse(problems: readonly string[]): void {
 }
 
 function parseLinksFile(text: string, file: string): DeclaredLink[] {
-  const pasted = text.split('\n').flatMap((line, index) => {
-    if (line.startsWith('```')) return `${file}:${index + 1}: remove the Markdown code fence`
-    return /^[^#"']*\u00a0/.test(line) ? `${file}:${index + 1}: replace the no-break space with an ordinary one` : []
-  })
-  refuse(pasted)
+  refuse(pastingProblems(text, file))
   const documents = documentsIn(text, file).filter(({ content }) => content !== null)
   if (documents.length === 0) refuse([`${file}:1: the file is empty; it needs the key "links"`])
   return documents.flatMap(({ content, lineOf }) => {

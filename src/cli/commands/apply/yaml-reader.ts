@@ -62,6 +62,14 @@ export function readYaml(text: string): YamlDocument[] {
   })
 }
 
+/** What a copy from a web page or a chat leaves in a file, each with its line. */
+export function pastingProblems(text: string, file: string): string[] {
+  return text.split('\n').flatMap((line, index) => {
+    if (line.startsWith('```')) return `${file}:${index + 1}: remove the Markdown code fence`
+    return /^[^#"']*\u00a0/.test(line) ? `${file}:${index + 1}: replace the no-break space with an ordinary one` : []
+  })
+}
+
 const TEMPLATE =
   '{{ … }} is an unrendered template. YAML reads it as a mapping, and only filters take a mapping; ' +
   'render the file first'
