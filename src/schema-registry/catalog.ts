@@ -19,7 +19,8 @@ export class Catalog {
   readonly #client: RegistryClient
   readonly #translate: (schema: Schema) => Schema
   #entries = new Map<string, Map<number, Entry>>()
-  #holders = new Map<string, VersionName>()
+  /** By id and context. Undefined unless the list is known to include soft-deleted versions. */
+  #holders: ReadonlyMap<string, VersionName> | undefined
   #subjects: ReadonlySet<string> = new Set()
   #isListed = false
 
@@ -46,9 +47,19 @@ export class Catalog {
       throw error
     })
     this.#isListed = listed !== undefined
-    this.#entries = listed ?? new Map([...this.#entries].filter(([subject]) => subjects.has(subject)))
+    const earlier = [...this.all()].filter(({ subject }) => subjects.has(subject))
+    this.#entries = listed ?? new Map()
+    const entries = [...this.all()]
+    const listsDeleted = entries.some(({ isDeleted }) => isDeleted)
+    this.#holders = listsDeleted ? new Map(entries.map(one => [holderKey(one.id, one.subject), one])) : undefined
     this.#subjects = new Set([...subjects, ...this.#entries.keys()])
-    this.#holders = new Map([...this.all()].map(entry => [holderKey(entry.id, entry.subject), entry]))
+    if (listsDeleted) return
+    // Karapace omits soft-deleted versions from the list. Those that `read` has found are kept.
+    for (const entry of earlier) {
+      const known = this.#entries.get(entry.subject) ?? new Map<number, Entry>()
+      if (!known.has(entry.version) && (!listed || entry.isDeleted))
+        this.#entries.set(entry.subject, known.set(entry.version, entry))
+    }
   }
 
   /** Only a hint: a list that changes between its pages skips entries. Nothing is written without `read`. */
@@ -68,7 +79,12 @@ export class Catalog {
     let known = this.#entries.get(subject)
     const cached = known?.get(versions.findLast(version => known?.has(version)) ?? 0)
     // A subject that was deleted permanently reuses its version numbers.
-    if (cached && !this.#isListed && (await this.#client.version(cached)).id !== cached.id) known = undefined
+    if (
+      cached &&
+      (!this.#isListed || (cached.isDeleted && !this.#holders)) &&
+      (await this.#client.version(cached)).id !== cached.id
+    )
+      known = undefined
     const entries = new Map<number, Entry>()
     for (const version of versions) {
       const entry = known?.get(version) ?? this.#entryOf(await this.#client.version({ subject, version }))
@@ -80,7 +96,7 @@ export class Catalog {
 
   /** A version that has the id, in the context of `subject`. */
   async holderOf(id: number, subject: string): Promise<Entry | undefined> {
-    const holder = this.#isListed ? this.#holders.get(holderKey(id, subject)) : await this.#client.holderOf(id, subject)
+    const holder = this.#holders ? this.#holders.get(holderKey(id, subject)) : await this.#client.holderOf(id, subject)
     if (!holder) return undefined
     const known = this.known(holder.subject)?.get(holder.version)
     return known?.id === id ? known : this.#entryOf(await this.#client.version(holder))

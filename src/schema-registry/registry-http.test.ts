@@ -1,5 +1,6 @@
 /** Credentials, TLS, the allow-list and the limits of requests to a registry. */
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
+import http from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { temporaryFile } from '../client/security/fakes/credential-services.ts'
 import type { LinkAccess } from '../client/security/link-access.ts'
@@ -33,10 +34,10 @@ async function fixture(t: TestContext, options: FakeRegistryOptions = {}) {
     const properties = Object.entries({ url: registry.url, ...given }).map(([name, text]) => [`source.${name}`, text])
     const source = { prefix: 'source.', properties: Object.fromEntries(properties) }
     const settings = { ...settingsOf('', ''), source, requestTimeoutMs: TIMEOUT_MS, requestsPerSecondMax: 10 }
-    const http = new RegistryHttp('source', settings, { secrets: undefined, access, clock })
-    t.after(() => http.close())
-    await http.open(aborted)
-    return () => http.request('GET', '/config')
+    const client = new RegistryHttp('source', settings, { secrets: undefined, access, clock })
+    t.after(() => client.close())
+    await client.open(aborted)
+    return () => client.request('GET', '/config')
   }
   const get = async (...settings: Parameters<typeof connect>) => (await connect(...settings))()
   return { registry, time, connect, get }
@@ -93,6 +94,16 @@ test('only allow-listed URLs are called, and a redirect is not followed', async 
   registry.intercept = (_, response) => !!response.writeHead(307, { location: other.registry.url }).end()
   await rejects(get({}, access), { failure: 'configuration', message: /redirects are not followed/ })
   deepStrictEqual([registry.requests.length, other.registry.requests.length], [2, 0])
+})
+
+test('requests use the proxy that NODE_USE_ENV_PROXY=1 gives the global agent', async t => {
+  const { registry, get } = await fixture(t)
+  const { registry: proxy } = await fixture(t)
+  const { globalAgent } = http
+  http.globalAgent = new http.Agent({ proxyEnv: { http_proxy: proxy.url } })
+  t.after(() => Object.assign(http, { globalAgent }))
+  deepStrictEqual(await get(), CONFIG)
+  deepStrictEqual([proxy.requests, registry.requests], [[`GET ${registry.url}/config`], []])
 })
 
 test('requests keep to the rate limit', async t => {

@@ -95,7 +95,7 @@ test('a release needs neither the source nor an earlier round, and overrides a g
   strictEqual(destination.register('orders', 'new'), 100_003)
 })
 
-test("the source's own reservation is not copied, and does not renew the destination's", async t => {
+test("the source's own reservation is not copied, and renews the destination's only if it is near", async t => {
   const { source, destination, failures } = await syncFixture(t)
   const subject = '_lockstep-reserved-ids'
   source.register('orders', 'order')
@@ -107,4 +107,7 @@ test("the source's own reservation is not copied, and does not renew the destina
     destination.versionsOf(subject).map(({ id }) => id),
     [200_001],
   )
+  source.seed({ subject, version: 9, id: 200_001, schema: 'reserved at the same time', isDeleted: true })
+  deepStrictEqual(await failures(), {})
+  strictEqual(destination.versionsOf(subject).at(-1)?.id, 400_001)
 })

@@ -28,9 +28,7 @@ export async function reserveIds(pair: RegistryPair, context: string): Promise<v
   const { client, catalog } = pair.destination
   const subject = qualified(context, RESERVATION)
   const last = await lastReservation(pair, context)
-  // Reservations of the source do not count, or two links in opposite directions would raise each other's for ever.
-  const highest = highestId(sourceEntries(pair, context).filter(entry => !isOwnSubject(entry.subject)))
-  if (last && last.id >= highest + RESERVED_IDS / 2) {
+  if (last && sourceEntries(pair, context).every(entry => isApart(last, entry))) {
     if (last.isDeleted) return
     await client.softDelete(last)
   } else {
@@ -46,6 +44,13 @@ export async function reserveIds(pair: RegistryPair, context: string): Promise<v
   await client.endImport(subject)
   await catalog.read(subject)
 }
+
+/**
+ * The source's own reservation may lie above, or two links in opposite directions would raise each other's for ever.
+ * If it lies nearby, both registries assign the same ids.
+ */
+const isApart = (reservation: Entry, { id, subject }: Entry): boolean =>
+  (isOwnSubject(subject) ? Math.abs(reservation.id - id) : reservation.id - id) >= RESERVED_IDS / 2
 
 /** Imports a placeholder under a subject of its own, and removes it. */
 export async function probeImport(pair: RegistryPair, context: string, nowMs: number): Promise<void> {

@@ -18,7 +18,7 @@ function populate(source: FakeRegistry): void {
   source.levels.set('', 'FULL').set('orders', 'NONE')
 }
 
-for (const listing of ['paged', 'unpaged', 'absent'] as const) {
+for (const listing of ['paged', 'unpaged', 'without deleted', 'absent'] as const) {
   test(`ids, versions, references, deletes and levels are copied once (list of schemas: ${listing})`, async t => {
     const { source, destination, failures } = await syncFixture(t)
     for (const registry of [source, destination]) Object.assign(registry, { listing, pageSizeMax: 2 })
@@ -73,6 +73,17 @@ for (const listing of ['paged', 'unpaged', 'absent'] as const) {
     deepStrictEqual(await failures(), { orders: 'conflict' })
   })
 }
+
+test('a version that was deleted before any list showed it is copied', async t => {
+  const { source, destination, failures } = await syncFixture(t)
+  source.listing = 'without deleted'
+  source.register('orders', 'first')
+  await failures()
+  source.register('orders', 'second')
+  source.softDelete('orders', 2)
+  deepStrictEqual(await failures(), {})
+  deepStrictEqual(contentOf(destination), contentOf(source))
+})
 
 test('a reference outside the filter is copied and reported, with metadata and rules', async t => {
   const { source, destination, round } = await syncFixture(t)
@@ -189,7 +200,7 @@ test('a new process completes a round that was interrupted at any write', async 
   }
 })
 
-test('a round over 10,000 unchanged versions takes about 110 requests', async t => {
+test('a round over 10,000 unchanged versions takes 120 requests', async t => {
   const { source, destination, round } = await syncFixture(t)
   for (let id = 1; id <= 10_000; id++) {
     const subject = `subject-${Math.ceil(id / 50)}`
@@ -203,7 +214,7 @@ test('a round over 10,000 unchanged versions takes about 110 requests', async t 
   source.levels.set('subject-200', 'NONE')
   const results = await round()
   strictEqual(results.filter(({ syncedVersions, error }) => syncedVersions === 50 && !error).length, 200)
-  deepStrictEqual([source.requests.length, destination.requests.length], [45, 65])
+  deepStrictEqual([source.requests.length, destination.requests.length], [55, 65])
   deepStrictEqual(writesOf(destination), [])
 
   await round({ isUrgent: subject => subject === 'subject-200' })

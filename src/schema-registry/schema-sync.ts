@@ -7,7 +7,7 @@ import type { RegistryEnvironment } from './registry-access.ts'
 import { RegistryHttp } from './registry-http.ts'
 import { RegistryPair } from './registry-pair.ts'
 import { probeImport, removeAbandonedProbes } from './reserved-ids.ts'
-import { SettingChecks } from './setting-checks.ts'
+import { SubjectChecks } from './subject-checks.ts'
 import { runRound, SUBJECTS_IN_FLIGHT, subjectErrorOf } from './sync-round.ts'
 
 export function openSchemaSync(settings: SchemaSyncSettings, environment: RegistryEnvironment): SchemaSync {
@@ -15,7 +15,7 @@ export function openSchemaSync(settings: SchemaSyncSettings, environment: Regist
   const source = new RegistryHttp('source', settings, environment)
   const destination = new RegistryHttp('destination', settings, environment)
   const pair = new RegistryPair(settings, { source, destination })
-  const checks = new SettingChecks()
+  const checks = new SubjectChecks()
   const queue = new SerialQueue()
 
   const connected = <T>(registries: readonly RegistryHttp[], signal: AbortSignal, work: () => Promise<T>): Promise<T> =>

@@ -146,6 +146,8 @@ export class SubjectCopy {
 
   /** Locks the subject and copies its level, if it was compared or `isDue`. A subject in conflict is left alone. */
   async configure(isDue: boolean): Promise<void> {
+    // A subject without versions must not keep its turn.
+    this.#isConfigured = this.versions === 0
     if (!(this.#isCompared ? this.#isWritable : isDue && !this.error) || this.#synced.size === 0) return
     const { source, destination } = this.#pair
     const { client } = destination

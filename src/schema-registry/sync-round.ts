@@ -4,7 +4,7 @@ import { type SchemaFailure, SchemaSyncError, type SubjectResult, type SubjectSe
 import type { VersionName } from './registry-client.ts'
 import type { RegistryPair } from './registry-pair.ts'
 import { reserveIds } from './reserved-ids.ts'
-import type { SettingChecks } from './setting-checks.ts'
+import type { SubjectChecks } from './subject-checks.ts'
 import { SubjectCopy } from './subject-copy.ts'
 import { contextOf, isOwnSubject } from './subject-names.ts'
 
@@ -23,7 +23,7 @@ export function subjectErrorOf(error: unknown): SchemaSyncError {
 export async function runRound(
   pair: RegistryPair,
   selection: SubjectSelection,
-  checks: SettingChecks,
+  checks: SubjectChecks,
 ): Promise<SubjectResult[]> {
   const compared = await compareWithReferences(pair, selection, checks)
   // A released subject is compared only to learn which of its versions others may refer to.
@@ -35,7 +35,7 @@ export async function runRound(
   await importVersions(copies, ({ subject, version }) => compared.get(subject)?.has(version) ?? false, selection)
   await forEach(copies, copy => copy.verify())
   await repeatDeletes(copies)
-  const due = checks.due(copies.map(({ subject }) => subject))
+  const due = checks.dueForFirstCheck(copies.map(({ subject }) => subject))
   await forEach(copies, copy => copy.configure(due.has(copy.subject)))
   checks.record(unreleased)
 
@@ -53,16 +53,17 @@ export async function runRound(
 async function compareWithReferences(
   pair: RegistryPair,
   { isSelected, isReleased, isUrgent }: SubjectSelection,
-  checks: SettingChecks,
+  checks: SubjectChecks,
 ): Promise<Map<string, SubjectCopy>> {
   const compared = new Map<string, SubjectCopy>()
+  const due = checks.dueForComparison()
   let subjects = [...pair.source.catalog.subjects].filter(
     one => isSelected(one) && !isReleased(one) && !isOwnSubject(one),
   )
   while (subjects.length > 0) {
     const copies = subjects.map(subject => new SubjectCopy(pair, subject))
     for (const copy of copies) compared.set(copy.subject, copy)
-    await forEach(copies, copy => copy.compare(isUrgent?.(copy.subject) || checks.hasFailed(copy.subject)))
+    await forEach(copies, copy => copy.compare(isUrgent?.(copy.subject) || due.has(copy.subject)))
     const references = copies.flatMap(copy => (isReleased(copy.subject) ? [] : copy.references))
     subjects = [...new Set(references)].filter(subject => !compared.has(subject))
   }

@@ -59,7 +59,7 @@ export interface SubjectSelection {
   readonly isReleased: (subject: string) => boolean
   /**
    * Subjects that are compared one by one with both registries, as before a promote. Of the other unchanged subjects,
-   * a round checks the settings and the mode of only a few, in turn.
+   * a round compares only a few, in turn.
    */
   readonly isUrgent?: (subject: string) => boolean
   /** Awaited in every round before a subject is locked, so that the caller can record what it must release. */

@@ -1,10 +1,10 @@
-/** A schema registry on a local port. It enforces the documented preconditions of IMPORT mode, references and deletes. */
+/** A schema registry on a local port. It enforces the preconditions of IMPORT mode, references and deletes. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer, type ServerOptions } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { FakeSchemas, Refusal, type Registration } from './fake-schemas.ts'
+import { FakeSchemas, Refusal, type Registration, type StoredVersion } from './fake-schemas.ts'
 
 export interface FakeRegistryOptions {
   readonly tls?: ServerOptions
@@ -19,7 +19,7 @@ export class FakeRegistry extends FakeSchemas {
   /** Returns true if it has taken over the request. */
   intercept: ((request: IncomingMessage, response: ServerResponse) => boolean) | undefined
   /** How `GET /schemas` behaves. */
-  listing: 'paged' | 'unpaged' | 'absent' = 'paged'
+  listing: 'paged' | 'unpaged' | 'without deleted' | 'absent' = 'paged'
   pageSizeMax = 1000
   hasContexts = true
   close: () => void = () => {}
@@ -41,8 +41,9 @@ export class FakeRegistry extends FakeSchemas {
       case 'GET subjects':
         return page([...new Set(visible().map(one => one.subject))])
       case 'GET schemas': {
-        const isListed = ({ subject }: { subject: string }) =>
-          url.searchParams.has('subjectPrefix') || subject[0] !== ':'
+        const isListed = ({ subject, isDeleted }: StoredVersion) =>
+          (url.searchParams.has('subjectPrefix') || subject[0] !== ':') &&
+          !(isDeleted && this.listing === 'without deleted')
         return found(this.listing === 'absent' ? undefined : page(visible().filter(isListed)).map(shown), 404)
       }
       case 'GET schemas/S/N/versions': {

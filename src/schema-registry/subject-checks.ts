@@ -1,4 +1,4 @@
-/** Takes turns in checking the mode and compatibility level of unchanged subjects, which no registry can list. */
+/** Takes turns in checking unchanged subjects, because no list shows modes and levels, and a list can omit versions. */
 
 interface CheckedSubject {
   readonly subject: string
@@ -6,11 +6,11 @@ interface CheckedSubject {
   readonly error: unknown
 }
 
-const CHECKS_PER_ROUND = 20
+const CHECKS_PER_ROUND = 10
 /** For subjects that were not checked since the start of the process, or since the global level changed. */
 const FIRST_CHECKS_PER_ROUND = 200
 
-export class SettingChecks {
+export class SubjectChecks {
   /** The subject that was checked longest ago comes first. */
   #checked = new Set<string>()
   #failed = new Set<string>()
@@ -21,14 +21,15 @@ export class SettingChecks {
     this.#globalLevel = level
   }
 
-  /** True if the subject had an error in the last round. It is compared in every round until the error is gone. */
-  hasFailed(subject: string): boolean {
-    return this.#failed.has(subject)
+  /** The subjects to compare one by one: those whose turn it is, and those that failed in the last round. */
+  dueForComparison(): ReadonlySet<string> {
+    return new Set([...this.#failed, ...[...this.#checked].slice(0, CHECKS_PER_ROUND)])
   }
 
-  due(subjects: readonly string[]): ReadonlySet<string> {
+  /** The subjects whose mode and level are checked even if they were not compared. */
+  dueForFirstCheck(subjects: readonly string[]): ReadonlySet<string> {
     const unchecked = subjects.filter(subject => !this.#checked.has(subject) && !this.#failed.has(subject))
-    return new Set([...unchecked.slice(0, FIRST_CHECKS_PER_ROUND), ...[...this.#checked].slice(0, CHECKS_PER_ROUND)])
+    return new Set(unchecked.slice(0, FIRST_CHECKS_PER_ROUND))
   }
 
   /** Takes all subjects of a round, and forgets others. */
