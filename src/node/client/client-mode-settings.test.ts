@@ -44,6 +44,11 @@ test('every problem is reported under the name that the file uses', async () => 
   for (const [index, pattern] of expected.entries()) match(problems[index] ?? '', pattern)
 })
 
+test('the allow-list of schema registries applies without a warning', async () => {
+  const { warnings, linkAccess } = await load({ ...minimal, 'lockstep.schema.registry.allowed.urls': '' })
+  deepEqual([warnings, linkAccess.allowedRegistryUrls], [[], []])
+})
+
 test('properties of another mode give one warning', async () => {
   const { warnings } = await load({ ...minimal, 'log.dirs': '/data', 'node.id': '3', 'destination.acks': 'all' })
   deepEqual(warnings, ['these properties have no effect in client mode: destination.acks, log.dirs, node.id'])

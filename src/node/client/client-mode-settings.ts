@@ -71,7 +71,7 @@ const REFUSED: ReadonlyMap<string, string> = new Map([
 ])
 
 const APPLIED =
-  /^(rest\.|ssl\.|listener\.name\.rest\.|config\.providers|org\.apache\.kafka\.sasl\.|lockstep\.client\.)|^(cluster\.id|destination\.principal|allow\.everyone\.if\.no\.acl\.found|super\.users|lockstep\.(fetch\.max\.in\.flight\.bytes|secret\.key\.file|tls\.reload\.interval\.ms|log\.level))$/
+  /^(rest\.|ssl\.|listener\.name\.rest\.|config\.providers|org\.apache\.kafka\.sasl\.|lockstep\.(client|schema)\.)|^(cluster\.id|destination\.principal|allow\.everyone\.if\.no\.acl\.found|super\.users|lockstep\.(fetch\.max\.in\.flight\.bytes|secret\.key\.file|tls\.reload\.interval\.ms|log\.level))$/
 
 /** Undefined if the properties do not select client mode. */
 export function clientModeSettings(
