@@ -60,7 +60,7 @@ const tools = {
   },
   go: {
     has: () => runs('go', ['version'], printed => Number(/go1\.(\d+)/.exec(printed)?.[1]) >= 21),
-    what: "Sarama's admin calls and reading with franz-go: Go 1.21 or newer is not on the PATH",
+    what: "Sarama's admin calls, and franz-go's reader and schema registry: Go 1.21 or newer is not on the PATH",
   },
   namespaces: {
     has: () => runs('unshare', ['--net', '--mount', 'sh', '-c', 'ip link add type veth && nft list ruleset']),

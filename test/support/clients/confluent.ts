@@ -22,13 +22,15 @@ import type { Follower, Following, Seen } from './follower.ts'
 const version = '2.16.2'
 const script = fileURLToPath(new URL('confluent_client.py', import.meta.url))
 
-/** Path of a Python that has confluent-kafka; makes the venv the first time. */
-export async function python(): Promise<string> {
+/** Path of a Python that has confluent-kafka with these extras; makes the venv the first time. */
+export async function python(extras: readonly string[] = []): Promise<string> {
+  const requirement = `confluent-kafka${extras.length > 0 ? `[${extras}]` : ''}==${version}`
   const build = async (folder: string) => {
     await run('python3', ['-m', 'venv', folder])
-    await run(join(folder, 'bin/python'), ['-m', 'pip', 'install', '-q', `confluent-kafka==${version}`])
+    await run(join(folder, 'bin/python'), ['-m', 'pip', 'install', '-q', requirement])
   }
-  return join(await cached(`python/confluent-kafka-${version}`, build, { relocatable: false }), 'bin/python')
+  const name = ['python/confluent-kafka', version, ...extras].join('-')
+  return join(await cached(name, build, { relocatable: false }), 'bin/python')
 }
 
 async function run(command: string, args: readonly string[], input = ''): Promise<string> {
