@@ -4,6 +4,8 @@
  */
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { AdminClient } from '../../../src/admin/index.ts'
+import { startFakeRegistry } from '../../../src/schema-registry/fakes/fake-registry.ts'
 import { eventually } from '../../support/eventually.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { createTopic, fill, type PeersFixture, startPeersFixture } from '../../support/scenarios/peers-fixture.ts'
@@ -81,6 +83,37 @@ test('the map shows both clusters with their addresses, and the link in both dir
   await map.getByRole('img', { name: 'bidirectional link' }).waitFor()
   for (const { node } of [fixture.east, fixture.west]) await map.getByText(node.bootstrap).waitFor()
   strictEqual(await map.locator('.cluster').count(), 2)
+})
+
+test('the Schemas tab shows subjects as text, why one failed, and a registry that fails', { skip }, async t => {
+  const { east, west } = fixture
+  const { page } = window
+  const [source, destination] = await Promise.all([startFakeRegistry(), startFakeRegistry()])
+  for (const registry of [source, destination]) t.after(registry.close)
+  const markup = '<img src=x onerror=alert(1)>'
+  destination.register('local-value', '"int"')
+  source.register(markup, '"long"')
+  source.register('orders-value', '"string"')
+  await new AdminClient({ url: east.node.rest.origin }).createLink('typed', {
+    configs: {
+      'bootstrap.servers': west.node.bootstrap,
+      'cluster.link.prefix': 'west.',
+      'schema.sync.enable': 'true',
+      'schema.sync.ms': '1000',
+      'schema.sync.source.url': source.url,
+      'schema.sync.destination.url': destination.url,
+    },
+  })
+  await page.goto(`${east.node.rest.origin}/#/links/typed`)
+  await page.getByRole('link', { name: 'Schemas', exact: true }).click()
+  const tab = page.getByRole('region', { name: 'Schemas' })
+  await tab.getByText(`${markup}: the id 1 of version 1 means another schema`).waitFor()
+  const row = tab.getByRole('row').filter({ hasText: 'orders-value as west.orders-value' })
+  for (const text of ['1 of 1', 'synced']) await row.getByText(text).waitFor()
+  deepStrictEqual(await seriousFindings(page), [])
+  source.intercept = (_request, response) => Boolean(response.writeHead(401).end())
+  await tab.getByText('The last round has no result: the source registry returned HTTP 401').waitFor()
+  await tab.getByRole('row').filter({ hasText: 'orders-value' }).getByText('unknown').waitFor()
 })
 
 test('the page complained of nothing', { skip }, () => deepStrictEqual(window.complaints, []))
