@@ -29,3 +29,5 @@ export type SubjectState =
   /** The subject is no longer synced, but the destination's registry still refuses other writers. */
   | 'PENDING_RELEASE'
   | 'RELEASED'
+
+export const subjectStates: readonly SubjectState[] = ['SYNCED', 'FAILED', 'UNKNOWN', 'PENDING_RELEASE', 'RELEASED']

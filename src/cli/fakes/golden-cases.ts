@@ -93,7 +93,7 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
   'consumer-group list': read('consumer-group list'),
   'consumer-group lag': read('consumer-group lag billing'),
   'acl list': read('acl list --link west'),
-  'schema list': read('schema list --link west'),
+  'schema list': read('schema list --link west', 'schema list --link west --state broken'),
   'topic list': read('topic list'),
   'topic describe': read('topic describe orders', 'topic describe orders --all-configs'),
   'topic create': read('topic create orders --partitions 2', 'topic create orders --partitions two'),

@@ -1,4 +1,5 @@
 /** Rows of `lockstep group ...`, `consumer-group ...`, `acl ...` and `schema ...`. */
+import { subjectStates } from '../../core/link-states.ts'
 import type { CommandRow } from '../command-row.ts'
 import { FORCE, link } from './options.ts'
 
@@ -44,7 +45,7 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
       {
         flags: '--state <state>',
         text: 'list only the subjects in this state',
-        completes: ['SYNCED', 'FAILED', 'UNKNOWN', 'PENDING_RELEASE', 'RELEASED'],
+        completes: subjectStates,
       },
     ],
     examples: ['schema list --link west --state FAILED'],

@@ -1,8 +1,6 @@
 /** The status of schema sync, as REST sees it. Part of the engine's API. */
 import type { SubjectState } from '../../core/link-states.ts'
 
-export const subjectStates: readonly SubjectState[] = ['SYNCED', 'FAILED', 'UNKNOWN', 'PENDING_RELEASE', 'RELEASED']
-
 export interface SubjectView {
   readonly subject: string
   /** Null until a round on this link coordinator has reported the subject. */

@@ -24,6 +24,10 @@ export class FakeRegistries {
   /** By their names at the destination. */
   readonly locked = new Set<string>()
   readonly conflicts = new Set<string>()
+  /** Subjects whose versions the source does not return. */
+  readonly unreadable = new Set<string>()
+  /** Subjects whose mode the destination does not let the link change back. */
+  readonly unreleasable = new Set<string>()
   readonly outages = new Map<Side, 'refuses' | 'hangs'>()
   /** Called when a round has read the source. */
   afterRead: (() => Promise<void>) | undefined
@@ -34,9 +38,11 @@ export class FakeRegistries {
       sync: (selection, signal) => this.#sync({ process, settings, selection }, signal),
       release: async (subjects, signal) => {
         await this.#reach(['destination'], signal)
+        const errors = new Map<string, SchemaSyncError>()
         for (const subject of subjects)
-          await process.effect('release subject', () => this.locked.delete(settings.rename?.(subject) ?? subject))
-        return new Map()
+          if (this.unreleasable.has(subject)) errors.set(subject, new SchemaSyncError('authorization', 'HTTP 403'))
+          else await process.effect('release subject', () => this.locked.delete(settings.rename?.(subject) ?? subject))
+        return errors
       },
       close: () => {},
     })
@@ -61,7 +67,7 @@ export class FakeRegistries {
     const results: SubjectResult[] = []
     for (const [subject, versions] of wanted) {
       const name = settings.rename?.(subject) ?? subject
-      const error = this.conflicts.has(subject) ? new SchemaSyncError('conflict', 'id 7 is taken') : undefined
+      const error = this.#errorOf(subject)
       if (!this.locked.has(name)) await process.effect('lock subject', () => this.locked.add(name))
       if (!error && this.destination.get(name) !== versions)
         await process.effect('import schemas', () => this.destination.set(name, versions))
@@ -71,11 +77,16 @@ export class FakeRegistries {
         destinationSubject: name,
         isSelected: true,
         references: [],
-        versions,
+        versions: this.unreadable.has(subject) ? undefined : versions,
         syncedVersions,
         error,
       })
     }
     return results
+  }
+
+  #errorOf(subject: string): SchemaSyncError | undefined {
+    if (this.unreadable.has(subject)) return new SchemaSyncError('authorization', 'HTTP 403')
+    return this.conflicts.has(subject) ? new SchemaSyncError('conflict', 'id 7 is taken') : undefined
   }
 }

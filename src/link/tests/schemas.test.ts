@@ -12,6 +12,9 @@ import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { SubjectRules } from '../tasks/schemas/subject-rules.ts'
 
 const ALL = ['com.acme.Address', 'orders-value', 'payments-value']
+const withoutShared = JSON.stringify({
+  subjectFilters: [{ name: '.*-value', patternType: 'REGEX', filterType: 'INCLUDE' }],
+})
 
 async function linked(configs: Record<string, string> = {}): Promise<EngineFixture> {
   const fixture = new EngineFixture()
@@ -214,13 +217,48 @@ test('a paused link copies nothing and claims nothing, but releases', async () =
 
 test('an excluded subject is released, and the context cannot change under locked ones', async () => {
   const fixture = await linked()
-  const subjectFilters = [{ name: '.*-value', patternType: 'REGEX', filterType: 'INCLUDE' }]
-  await set(fixture, 'schema.sync.subject.filters', JSON.stringify({ subjectFilters }))
+  await set(fixture, 'schema.sync.subject.filters', withoutShared)
   deepEqual([locked(fixture), states(fixture).length], [['orders-value', 'payments-value'], 2])
   await rejects(set(fixture, 'schema.sync.destination.context', 'west'), /has locked 2 subject/)
   fixture.registries.outages.set('destination', 'hangs')
   match((await set(fixture, 'schema.sync.destination.url', 'http://other')).warnings.join(), /stay in IMPORT mode/)
   deepEqual(states(fixture), ['UNKNOWN', 'UNKNOWN'])
+})
+
+test('a failed subject delays the release of an excluded one only while its references are unknown', async () => {
+  const fixture = await linked()
+  fixture.registries.conflicts.add('orders-value')
+  fixture.registries.unreadable.add('payments-value')
+  await set(fixture, 'schema.sync.subject.filters', withoutShared)
+  deepEqual(locked(fixture), ALL)
+  fixture.registries.unreadable.clear()
+  await round(fixture)
+  deepEqual(locked(fixture), ['orders-value', 'payments-value'])
+})
+
+test('a refused release of an excluded subject is reported and retried', async () => {
+  const fixture = await linked()
+  const errors = () => fixture.engine.describeLink('west').tasks.find(({ name }) => name === 'SchemaSync')?.errors
+  fixture.registries.unreleasable.add('com.acme.Address')
+  await set(fixture, 'schema.sync.subject.filters', withoutShared)
+  deepEqual(states(fixture), ['PENDING_RELEASE', 'SYNCED', 'SYNCED'])
+  equal(errors()?.[0]?.message, 'subject com.acme.Address: HTTP 403')
+  fixture.registries.unreleasable.clear()
+  await round(fixture)
+  deepEqual([locked(fixture), errors()], [['orders-value', 'payments-value'], []])
+})
+
+test('failed subjects of topics without a mirror lower the health of the link, and of no mirror', async () => {
+  const fixture = await linked()
+  for (let index = 0; index < 120; index++) {
+    fixture.registries.source.set(`other${index}-value`, 1)
+    fixture.registries.conflicts.add(`other${index}-value`)
+  }
+  await round(fixture)
+  deepEqual([fixture.engine.describeLink('west').health.level, mirror(fixture).health.level], ['DEGRADED', 'HEALTHY'])
+  fixture.registries.outages.set('source', 'refuses')
+  await round(fixture)
+  match(mirror(fixture).health.reasons[0]?.message ?? '', /SchemaSync is failing.*source registry is down/)
 })
 
 test('a link with locked subjects is deleted only with force while its registry is down', async () => {

@@ -75,10 +75,18 @@ function taskErrorsOf(context: HealthParts, record: MirrorRecord, runtime: LinkR
   return mirrorTasks.flatMap(name => {
     const task = runtime.task(name)
     if (!task?.errors.length || !task.isConfigured) return []
-    const byTopic = messagesByTopic(task.errors, () => context.desired.mirrorsOf(record.linkId))
-    const message = byTopic.get(record.mirrorTopic) ?? byTopic.get(record.sourceTopic) ?? byTopic.get(undefined)
+    const message = name === 'SchemaSync' ? schemaErrorOf(record, runtime) : errorOf(context, record, task.errors)
     return message === undefined ? [] : [{ task: name, message }]
   })
+}
+
+/** The sync also covers the subjects of topics that have no mirror. */
+const schemaErrorOf = ({ sourceTopic }: MirrorRecord, { schemas }: LinkRuntime): string | undefined =>
+  schemas.isEnabled ? schemas.status.blockerOf(sourceTopic)?.message : undefined
+
+function errorOf({ desired }: HealthParts, record: MirrorRecord, errors: readonly TaskError[]): string | undefined {
+  const byTopic = messagesByTopic(errors, () => desired.mirrorsOf(record.linkId))
+  return byTopic.get(record.mirrorTopic) ?? byTopic.get(record.sourceTopic) ?? byTopic.get(undefined)
 }
 
 /** Computed once per run of a task, because every mirror of the link reads it. */

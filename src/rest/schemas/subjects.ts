@@ -1,5 +1,6 @@
 /** The subjects that a link syncs between schema registries. */
 import { type Static, Type } from 'typebox'
+import { subjectStates } from '../../core/link-states.ts'
 import { item, list, nullable } from './envelope.ts'
 import { openState, type SubjectState } from './states.ts'
 
@@ -35,7 +36,7 @@ export const LinkSubjectDataList = Type.Object({
 export type LinkSubjectDataList = Static<typeof LinkSubjectDataList>
 
 export const SubjectsQuery = Type.Object({
-  state: Type.Optional(Type.String({ pattern: '^(SYNCED|FAILED|UNKNOWN|PENDING_RELEASE|RELEASED)$' })),
+  state: Type.Optional(Type.String({ pattern: `^(${subjectStates.join('|')})$` })),
   page_size: Type.Optional(Type.String({ pattern: '^[1-9][0-9]{0,3}$', description: '1 to 9999; default 1000' })),
   page_token: Type.Optional(Type.String()),
 })

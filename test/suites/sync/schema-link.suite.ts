@@ -72,7 +72,9 @@ test('a link is refused for a wrong password, and for a URL that the node does n
 })
 
 test('subjects are copied and locked, and listed in pages, by the command and in metrics', async () => {
-  await admin.createLink('west', { configs: configs() })
+  const options = Object.entries(configs()).map(([key, value]) => `--config ${key}=${value}`)
+  const { out, err } = await run(`link create west ${options.join(' ')}`)
+  ok(out.includes(`"schema.sync.source.url"="${west.url}"`) && !out.includes('.auth.'), out + err)
   for (const topic of TOPICS) await admin.createMirror('west', topic)
   await eventually(async () => deepEqual(Object.values(await states()), Array(4).fill('SYNCED')))
   deepEqual([ids(east, 'clicks-value'), east.modes.get('clicks-value')], [ids(west, 'clicks-value'), 'IMPORT'])

@@ -86,6 +86,7 @@ const SHOWN = [
   /^(remote\.)?(link\.|connection\.mode|link\.connection\.mode)/,
   /^(cluster\.link|consumer|acl|auto\.create|topic\.config|mirror|availability\.check|group\.sync)\./,
   /^(num\.cluster\.link|replica|metadata|request|retry|connections|socket|client|default\.api|fetch)\./,
+  /^schema\.sync\.(enable|subject\.filters|(source|destination)\.(url|context))$/,
   /^(local\.)?(security\.protocol|sasl\.mechanisms?|listener(\.name)?)$/,
   /^(local\.)?ssl\.(protocol|enabled\.protocols|endpoint\.identification\.algorithm|(keystore|truststore)\.(type|location))$/,
 ]

@@ -1,8 +1,10 @@
 /** `lockstep schema list` */
 
+import { subjectStates } from '../../../core/link-states.ts'
 import type { LinkSubjectData } from '../../../rest/schemas/subjects.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows, printText, printWarnings } from '../../output.ts'
+import { UsageError } from '../../usage-error.ts'
 import { dateText } from '../../words.ts'
 
 const COLUMNS: readonly Column<LinkSubjectData>[] = [
@@ -23,9 +25,13 @@ const COLUMNS: readonly Column<LinkSubjectData>[] = [
 
 export const listSubjects: CommandAction<{ link: string; state?: string }> = async (context, _args, options) => {
   const { link } = options
+  const state = options.state?.toUpperCase()
+  if (state !== undefined && !subjectStates.some(one => one === state))
+    throw new UsageError(`--state must be one of ${subjectStates.join(', ')}, not "${options.state}"`)
   const { schema_sync: sync } = await context.admin.describeLink(link)
-  const rows = await context.admin.listSubjects(link, { state: options.state?.toUpperCase() })
-  const empty = sync ? 'No subjects are known.' : 'The link does not sync schemas. See schema.sync.enable.'
+  const rows = await context.admin.listSubjects(link, { state })
+  const none = state ? `No subjects are ${state}.` : 'No subjects are known.'
+  const empty = sync ? none : 'The link does not sync schemas. See schema.sync.enable.'
   printRows(context, rows, { columns: COLUMNS, empty })
   if (!sync || context.format !== 'human') return
   const time = sync.last_sync_time_ms === null ? 'none' : `${dateText(sync.last_sync_time_ms)} UTC`

@@ -192,11 +192,10 @@ export class LinkSchemas {
       },
       signal,
     )
-    // After an error, a subject may be missing from the results only because its referrer could not be read.
-    if (results.every(({ error }) => !error)) {
-      await this.#recordTime(startMs)
+    if (results.every(({ error }) => !error)) await this.#recordTime(startMs)
+    // A subject may be missing from the results only because its referrer could not be read.
+    if (results.every(({ versions }) => versions !== undefined))
       await this.#release(this.#deselected(results, rules), { rules, signal })
-    }
     return { results }
   }
 

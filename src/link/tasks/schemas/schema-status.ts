@@ -1,6 +1,7 @@
 /** The state of each subject of a link, and what blocks a promote, as of one round of schema sync. Pure. */
 import { messageOf } from '../../../core/errors.ts'
-import { type SchemaSyncView, type SubjectView, subjectStates } from '../../api/schema-api.ts'
+import { subjectStates } from '../../../core/link-states.ts'
+import type { SchemaSyncView, SubjectView } from '../../api/schema-api.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { topicOfSubject } from '../../config/schema-settings.ts'
 import { type SchemaFailure, SchemaSyncError, type SubjectResult } from '../../ports/index.ts'
@@ -25,6 +26,8 @@ const codes: Partial<Record<SchemaFailure, string>> = {
   'ids-ignored': 'MISCONFIGURATION_ERROR',
 }
 
+const NOT_FOUND = "the last round did not find it among the source's selected subjects"
+
 export const schemaTaskError = (error: unknown): TaskError => ({
   code: (error instanceof SchemaSyncError ? codes[error.failure] : undefined) ?? 'INTERNAL_ERROR',
   message: messageOf(error),
@@ -34,7 +37,6 @@ export class SchemaStatus {
   /** In the order of their names. */
   readonly subjects: readonly SubjectView[]
   readonly locked: readonly string[]
-  /** Those about a mirror's subject begin with its topic, so that they lower only that mirror's health. */
   readonly errors: readonly TaskError[]
   readonly #facts: SchemaFacts
   /** Why nothing is known of the subjects. */
@@ -55,11 +57,11 @@ export class SchemaStatus {
     const names = [...new Set([...locked, ...stored.released, ...results.keys()])].sort()
     this.subjects = names.map(name => this.#view(name, locked.has(name), results.get(name)))
     const errors = this.#error ? [this.#error] : []
-    for (const { subject, mirrorTopic, state, reason } of this.subjects) {
+    for (const { subject, state, reason } of this.subjects) {
       if (state !== 'FAILED' && !(state === 'PENDING_RELEASE' && facts.releaseErrors.has(subject))) continue
       const result = results.get(subject)
       const error = { code: schemaTaskError(result?.error).code, message: `subject ${subject}: ${reason}` }
-      errors.push(mirrorTopic === null ? error : { ...error, message: `${mirrorTopic}: ${error.message}` })
+      errors.push(error)
       // A subject that is only referenced blocks through its referrers, which fail if they lack a version of it.
       const topic = topicOfSubject(subject)
       if (state === 'FAILED' && rules.isSelected(subject) && !this.#blockers.has(topic))
@@ -102,9 +104,9 @@ export class SchemaStatus {
       reason,
     })
     if (!isLocked && (!result || rules.isReleased(subject))) return without('RELEASED', null)
-    if (rules.isReleased(subject))
+    if (rules.isReleased(subject) || (!result && !rules.isSelected(subject) && releaseErrors.has(subject)))
       return without('PENDING_RELEASE', releaseErrors.get(subject) ?? this.#error?.message ?? null)
-    if (!result) return without('UNKNOWN', this.#problem ? null : 'the source no longer has it, or it is not selected')
+    if (!result) return without('UNKNOWN', this.#problem ? null : NOT_FOUND)
     const { versions = null, syncedVersions, error } = result
     return { ...names, state: error ? 'FAILED' : 'SYNCED', versions, syncedVersions, reason: error?.message ?? null }
   }
