@@ -10,7 +10,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { kafkaJars } from '../../support/kafka/jars.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
-import { compareWithClasses, inOnlyOne } from '../../support/mirror-maker/class-comparison.ts'
+import { compareWithClasses } from '../../support/mirror-maker/class-comparison.ts'
 import { generatedNames } from '../../support/mirror-maker/generated-files.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
@@ -39,6 +39,7 @@ const flowsFrom = (bootstrap: string): Record<string, string> => ({
   'sync.group.offsets.interval.seconds': '1',
   'offset.lag.max': '0',
   'tasks.max': '1',
+  'plugin.discovery': 'service_load',
   'offset.storage.partitions': '1',
   'status.storage.partitions': '1',
 })
@@ -104,7 +105,15 @@ describe(`import mirror-maker (seed ${seed})`, { skip: skipWithout('java'), conc
       async () => {
         const copied = await contentOf(driver, target.bootstrap, groups)
         const mirrored = await contentOf(driver, node.bootstrap, groups)
-        deepStrictEqual(inOnlyOne(copied, mirrored), ['same.heartbeats'])
+        // MirrorMaker creates its own heartbeats topic, and renames the source's even under the identity policy.
+        deepStrictEqual(
+          copied.filter(entry => !mirrored.includes(entry)),
+          ['heartbeats', 'same.heartbeats'],
+        )
+        deepStrictEqual(
+          mirrored.filter(entry => !copied.includes(entry)),
+          [],
+        )
         return mirrored
       },
       { timeoutMs: 90_000, intervalMs: 1000 },

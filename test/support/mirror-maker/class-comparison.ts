@@ -14,7 +14,7 @@ interface Selected {
   readonly error?: string
 }
 
-export const inOnlyOne = (one: readonly string[], other: readonly string[]): string[] =>
+const inOnlyOne = (one: readonly string[], other: readonly string[]): string[] =>
   [...one, ...other].filter(item => !one.includes(item) || !other.includes(item))
 
 export async function compareWithClasses(
