@@ -26,10 +26,12 @@ test('commands print what the golden files say (after a wanted change: npm run g
   for (const [name, text] of files) strictEqual(text, readFileSync(new URL(name, folder), 'utf8'), name)
 })
 
-test('no line but those of events is wider than the screen', async () => {
+test('no line but those of events and files is wider than the screen', async () => {
   for (const [name, text] of await printed()) {
     if (name === 'events.txt') continue
-    const narrow = text.split(/^(?=\$ lockstep )/m).filter(part => part.includes('   # 80 columns\n'))
+    // An import prints a file, whose values must not depend on the screen. Its comments and help must fit.
+    const laidOut = name === 'import-mirror-maker.txt' ? text.replace(/^ {6,}(- \S.*|[\w.]+: .*)$/gm, '') : text
+    const narrow = laidOut.split(/^(?=\$ lockstep )/m).filter(part => part.includes('   # 80 columns\n'))
     for (const line of narrow.flatMap(part => part.split('\n').slice(1)).filter(line => !/^[!?]/.test(line)))
       strictEqual(line.length <= 80, true, `${name}: ${line}`)
   }
