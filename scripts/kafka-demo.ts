@@ -1,4 +1,6 @@
-/** `npm start -- --join` and `--client`: the demos with Apache Kafka as the destination. They need Java 17 and Maven. */
+/**
+ * `npm start -- --join` and `--client`: the demos with Apache Kafka as the destination. They need Java 17 and Maven.
+ */
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { perform } from '../src/demo/perform-demo.ts'

@@ -1,4 +1,6 @@
-/** The processes of the client mode benchmark: a source, a destination of one broker, and a fresh node for each copy. */
+/**
+ * The processes of the client mode benchmark: a source, a destination of one broker, and a fresh node for each copy.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,6 @@
-/** Mirrors a transactional and a compacted topic into Apache Kafka through its client port, promotes and compares them. */
+/**
+ * Mirrors a transactional and a compacted topic into Apache Kafka through its client port, promotes and compares them.
+ */
 import { DemoError } from '../../src/demo/demo-error.ts'
 import { type DemoStage, unexpectedEnd } from '../../src/demo/demo-stage.ts'
 import { caughtUp, interrupted, stopMirror } from '../../src/demo/mirror-steps.ts'

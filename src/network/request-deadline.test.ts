@@ -1,4 +1,6 @@
-/** A request with a deadline never reaches a broker late, whatever waits in the buffers of the process or the kernel. */
+/**
+ * A request with a deadline never reaches a broker late, whatever waits in the buffers of the process or the kernel.
+ */
 import { deepEqual, ok, rejects } from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'

@@ -131,7 +131,9 @@ export function credentialFiles(properties: Properties): string[] {
   })
 }
 
-/** The access rule of REST: `super.users` may do everything, and others may only describe. Unset, it restricts nobody. */
+/**
+ * The access rule of REST: `super.users` may do everything, and others may only describe. Unset, it restricts nobody.
+ */
 export function restAuthorizer(properties: Properties, problems: string[]): Authorizer {
   const text = properties.get('super.users')
   if (text === undefined) return allowAll

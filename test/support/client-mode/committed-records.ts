@@ -1,4 +1,6 @@
-/** The promise of client mode: every committed record at its source offset, with its key, value, headers and timestamp. */
+/**
+ * The promise of client mode: every committed record at its source offset, with its key, value, headers and timestamp.
+ */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import type { Consumed, RecordRow, TopicSide } from '../scenarios/topic-side.ts'
 
@@ -8,7 +10,10 @@ export const readCommitted = (side: TopicSide, topic: string): Promise<Consumed>
 /** A mirror of a LogAppendTime topic has the source's timestamps, but their type is CreateTime. */
 const withoutTimestampType = (row: RecordRow | undefined) => row?.toSpliced(2, 1)
 
-/** Java consumers of the mirror read `committed` and nothing else, at both isolation levels. Reports the first difference. */
+/**
+ * Java consumers of the mirror read `committed` and nothing else, at both isolation levels. Reports the first
+ * difference.
+ */
 export async function assertHoldsExactly(mirror: TopicSide, topic: string, committed: Consumed): Promise<void> {
   for (const isolation of ['read_committed', 'read_uncommitted'] as const) {
     const read = await mirror.consume(topic, { isolation })

@@ -1,4 +1,7 @@
-/** SASL/PLAIN and an authorizer on every listener of a cluster, for fixtures whose nodes have only the documented permissions. */
+/**
+ * SASL/PLAIN and an authorizer on every listener of a cluster, for fixtures whose nodes have only the documented
+ * permissions.
+ */
 import { deepStrictEqual } from 'node:assert/strict'
 import type { ClientSecurity } from '../clients/client-record.ts'
 import { jaasConfig } from '../clients/client-security.ts'

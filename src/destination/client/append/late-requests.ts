@@ -4,7 +4,9 @@
  */
 import type { Clock } from '../../../core/clock.ts'
 
-/** A failover shuts out a request for this long after the wait, because that costs little and nothing could detect it. */
+/**
+ * A failover shuts out a request for this long after the wait, because that costs little and nothing could detect it.
+ */
 const DOUBT_MS = 5 * 60_000
 
 export class LateRequests {

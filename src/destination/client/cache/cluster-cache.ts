@@ -1,4 +1,6 @@
-/** The destination's topics, configs and ACLs in memory. It polls the cluster, and shows this node's changes at once. */
+/**
+ * The destination's topics, configs and ACLs in memory. It polls the cluster, and shows this node's changes at once.
+ */
 
 import type { Timer } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'

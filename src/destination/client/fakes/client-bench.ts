@@ -1,4 +1,6 @@
-/** The adapter of client mode on a broker in memory, which appears as two brokers. A test can change their responses. */
+/**
+ * The adapter of client mode on a broker in memory, which appears as two brokers. A test can change their responses.
+ */
 import type { TestContext } from 'node:test'
 import { clientOf, TestNode } from '../../../broker/fakes/test-node.ts'
 import { type KafkaClient, openKafkaClient } from '../../../client/kafka-client.ts'
