@@ -83,10 +83,9 @@ test('a joined node tells all the figures that alerts are about', { skip }, asyn
   match(body, /^lockstep_link_coordinator 1$/m)
   const reported = new Set([...body.matchAll(/^# TYPE (\S+) /gm)].map(([, name = '']) => name))
   const wanted = alertRules().flatMap(({ expr }) => metricsIn(expr).map(({ name }) => name))
-  deepStrictEqual(
-    [...new Set(wanted)].filter(name => !reported.has(name)),
-    ['up'],
-  )
+  const absent = [...new Set(wanted)].filter(name => !reported.has(name))
+  // Only nodes in client mode have a lease.
+  deepStrictEqual(absent.sort(), ['lockstep_client_mode_lease', 'up'])
 })
 
 test('a mirror with a retention of its own is shortened by it on every replica, and told apart from its fence', {
