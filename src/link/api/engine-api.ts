@@ -11,6 +11,7 @@ import type { LinkHealthView, MirrorHealth } from './health-api.ts'
 import type { SchemaSyncView, SubjectView } from './schema-api.ts'
 import type { SourceTopicsApi } from './source-topics-api.ts'
 import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './statuses.ts'
+import type { ProduceTraffic } from './traffic-api.ts'
 import type { VerificationsApi } from './verification-api.ts'
 
 export type { GroupSyncState } from '../../core/link-states.ts'
@@ -23,6 +24,7 @@ export { healthLevels, type MirrorHealth } from './health-api.ts'
 export type { SchemaSyncView, SubjectView } from './schema-api.ts'
 export type { TopicExplanation } from './source-topics-api.ts'
 export type { LinkState, MirrorSelection, MirrorState, MirrorStatus } from './statuses.ts'
+export type { ProduceTraffic } from './traffic-api.ts'
 export type { VerificationView, VerifiedPartitionView } from './verification-api.ts'
 
 export interface LinkConfigView {
@@ -185,6 +187,8 @@ export interface MirrorView {
   readonly lagMs: number | null
   /** The lag in time, divided by delete.retention.ms. Only for a compacted topic that is still mirrored. */
   readonly deleteRetentionRatio?: number | undefined
+  /** Only while the link forwards produce requests, and until the mirror has stopped. */
+  readonly traffic?: ProduceTraffic
   readonly allowedActions: readonly string[]
   /** What the state allows but the destination cannot do. The reason names an alternative. Absent if none. */
   readonly refusedActions?: readonly { readonly action: string; readonly reason: string }[]

@@ -2,6 +2,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { RateLimit } from '../ports/index.ts'
 import type { MirrorLagView } from './engine-api.ts'
+import type { ProduceTraffic } from './traffic-api.ts'
 
 /** Identifies a mirror topic in calls between nodes. */
 export interface MirrorRef {
@@ -25,6 +26,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly commitBlocker?: string | undefined
   /** The rate limit that keeps the partition behind its source. */
   readonly limitedBy?: RateLimit | undefined
+  /** Only while the link forwards produce requests. */
+  readonly traffic?: ProduceTraffic | undefined
 }
 
 /** Suspends the fetching of one mirror. A release names the id, so that it cannot end another hold. */

@@ -31,6 +31,7 @@ import {
   truncateReported,
   truncateToSource,
 } from './partition/repairs.ts'
+import type { ForwardedProducerTest } from './partition/traffic-meter.ts'
 import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */
@@ -58,6 +59,8 @@ export interface MirrorSettings {
   readonly truncationPolicy: 'fail' | 'truncate'
   /** How long a failure of the topic at the source is retried. */
   readonly retryTimeoutMs: number
+  /** Undefined unless the link forwards produce requests. */
+  readonly isForwardedProducer?: ForwardedProducerTest | undefined
 }
 
 export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' | 'audits' | 'compaction'> {
@@ -171,6 +174,7 @@ export class MirrorPartition implements FetchSink {
         await appendBatches(log, records, before, verified.nextOffset)
         metrics.mirroredBytes += verified.bytes
         metrics.mirroredBatches += verified.batches
+        metrics.traffic.mirrored(records, batches.receivedMs)
       }
       await this.#followLogStart(batches.logStartOffset)
     } catch (error) {

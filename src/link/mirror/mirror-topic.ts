@@ -94,6 +94,8 @@ export class MirrorTopic {
     if (record.stateEpoch !== this.#stateEpoch || !this.#compaction) this.#noteCompaction()
     this.#stateEpoch = record.stateEpoch
     this.#grow(record)
+    const { isForwardedProducer } = this.#options.settings()
+    for (const metrics of this.#metrics) metrics.meterTraffic(isForwardedProducer, this.#options.clock.monotonicMs())
     const failed = new Set(record.failures.map(failure => failure.partition))
     const stops = this.#partitions.map(({ pipeline }, partition) => {
       if (!fetching || failed.has(partition) || !this.#leads(partition)) return pipeline.stop()

@@ -95,6 +95,7 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       unreplicatedMs: _waited,
       limitedBy: _limit,
       sinceHeldBackMs: _held,
+      traffic: _traffic,
       commitBlocker,
       ...shown
     } = report

@@ -29,6 +29,7 @@ import {
   worstLag,
 } from './lag-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
+import { produceTraffic } from './traffic-view.ts'
 
 export type ViewParts = HealthParts
 
@@ -37,6 +38,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
   const { topic } = live
   const lags = lagViews(context, record)
   const firstFailure = record.failures[0]
+  const traffic = produceTraffic(context, record, live)
   return {
     ...shownMirror(context, record, live),
     sourceTopicName: record.sourceTopic,
@@ -48,6 +50,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
     stateTimeMs: record.stateTimeMs,
     ...summarizeLag(lags, topic?.sourcePartitions),
     deleteRetentionRatio: deleteRetentionRatio(context, record, live),
+    ...(traffic && { traffic }),
     ...actionsOf(context, record),
     stateTransitionErrors: record.state === 'PENDING_STOPPED' ? [...(topic?.promotion?.errors ?? [])] : [],
     stopPoints: record.stopPoints.map(({ partition, stopOffset, lastSourceEpoch, timeMs }) => ({

@@ -64,6 +64,10 @@ export class BatchCursor {
     return this.#view.getInt32(this.position + at.producerId) >= 0
   }
 
+  get producerId(): bigint {
+    return this.#view.getBigInt64(this.position + at.producerId)
+  }
+
   get maxTimestamp(): bigint {
     return this.#view.getBigInt64(this.position + at.maxTimestamp)
   }

@@ -8,6 +8,7 @@ import type { MirrorLogState, RateLimit } from '../../ports/index.ts'
 import { LagClock } from './lag-clock.ts'
 import { minIsrProblem, readableEnd } from './min-isr.ts'
 import { ReplicationClock } from './replication-clock.ts'
+import { type ForwardedProducerTest, TrafficMeter } from './traffic-meter.ts'
 
 /** The incidents that metrics count. */
 export const incidentKinds = [
@@ -49,6 +50,7 @@ export type PartitionProgress = Pick<
   | 'reason'
   | 'reasonKind'
   | 'silentMs'
+  | 'traffic'
 >
 
 /** A shorter transaction is routine. */
@@ -57,6 +59,7 @@ const heldBackMsMax = 30_000
 export class PartitionMetrics {
   readonly partition: number
   readonly lag = new LagClock()
+  readonly traffic = new TrafficMeter()
   mirroredBytes = 0
   mirroredBatches = 0
   /** The log end offset after the last fetch response, or -1 if there was none. */
@@ -171,6 +174,18 @@ export class PartitionMetrics {
     this.#isFetching = true
     this.silentSinceMs = undefined
     this.transientError = undefined
+    this.#observeTraffic(response.receivedMs)
+  }
+
+  /** Undefined if the link does not forward produce requests. */
+  meterTraffic(isForwardedProducer: ForwardedProducerTest | undefined, atMs: number): void {
+    this.traffic.configure(isForwardedProducer)
+    // An idle partition gets no fetch response that would start the observation.
+    this.#observeTraffic(atMs)
+  }
+
+  #observeTraffic(atMs: number): void {
+    if (this.traffic.isOn && this.#isResponding) this.traffic.noteLag(this.lagsAt(atMs).lagMs, atMs)
   }
 
   /** The partition is to be fetched from now on. */
@@ -184,6 +199,7 @@ export class PartitionMetrics {
     if (this.#isFetching && this.silentSinceMs === undefined && log) this.lag.silentFrom(atMs, readableEnd(log))
     this.#isFetching = false
     this.silentSinceMs = undefined
+    this.traffic.reset()
   }
 
   /** The source's leader did not respond. */
@@ -236,6 +252,7 @@ export class PartitionMetrics {
       reason: this.reason ?? null,
       reasonKind: this.#reasonKind(log),
       silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
+      ...(this.traffic.isOn && { traffic: this.traffic.report(this.#isResponding ? lagMs : null, atMs) }),
     }
   }
 
