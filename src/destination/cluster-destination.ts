@@ -96,6 +96,7 @@ export abstract class ClusterDestination implements ImageSubscriber {
       isolation: 'read_uncommitted',
       comparison: 'batch',
       tracksLeaderEpochs: options.reclaim !== undefined,
+      receivesProduce: true,
       open: (topicId, partition) => this.openMirrorLog(topicId, partition),
       truncate: async (topicId, partition, offset) => {
         const log = await this.openMirrorLog(topicId, partition)

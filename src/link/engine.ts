@@ -4,6 +4,7 @@ import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { MirrorAction } from '../core/mirror-actions.ts'
 import type { Random } from '../core/random.ts'
+import type { Uuid } from '../core/uuid.ts'
 import type * as api from './api/engine-api.ts'
 import { linkError } from './api/errors.ts'
 import type { ClusterNodes } from './api/node-api.ts'
@@ -43,6 +44,7 @@ import {
 } from './ports/index.ts'
 import { KnownChains } from './remote/status/known-chains.ts'
 import { StatusPublisher } from './remote/status/status-publisher.ts'
+import { Forwarder } from './runtime/forwarder.ts'
 import { NodeService } from './runtime/node-service.ts'
 import { type OperationContext, recording, requireLink } from './runtime/operation-context.ts'
 import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './state/cluster-key.ts'
@@ -76,6 +78,8 @@ export class Engine implements api.LinkEngine {
   readonly lagHistory: LagHistory
   readonly #publisher: StatusPublisher | undefined
   readonly fences: MirrorFences
+  /** The broker's port for Produce requests to mirrors. */
+  readonly forwarding: Forwarder
   /** Serves the calls of a link coordinator on another node. */
   readonly nodeService: NodeService
   readonly #coordinatorship: Coordinatorship
@@ -93,6 +97,8 @@ export class Engine implements api.LinkEngine {
     const keyId = () => stateLog.leadership && keyIdToRecord(desired, secrets)
     const journal = new StateJournal(stateLog, () => this.ready && this.#reconciler.retry(), keyId)
     const changes = new MirrorChanges({ desired, journal, clock })
+    const runtime = (linkId: Uuid) => this.#reconciler.runtime(linkId)
+    this.forwarding = new Forwarder({ desired, runtime, clock, logger }, () => this.replayed)
     this.#context = {
       desired,
       journal,
@@ -115,7 +121,8 @@ export class Engine implements api.LinkEngine {
       createDiscovered: (linkId, discovered, signal) =>
         createDiscoveredMirror(this.#context, { linkId, discovered }, signal),
       adoptPeerId: (linkId, peerId) => adoptPeerId(this.#context, linkId, peerId),
-      runtime: linkId => this.#reconciler.runtime(linkId),
+      runtime,
+      forwarding: this.forwarding,
       reconcile: () => this.#reconciler.run(),
       reverseTransactionWaitMs: options.reverseTransactionWaitMs ?? 60_000,
       coordinates: () => this.ready,
@@ -153,6 +160,7 @@ export class Engine implements api.LinkEngine {
 
   /** Stops fetching, and waits for all work in flight. */
   async stop(): Promise<void> {
+    this.forwarding.stop()
     this.#options.nodes?.close()
     this.#options.destination.handOver.interrupt?.()
     await this.#coordinatorship.stop()
@@ -348,6 +356,7 @@ export class Engine implements api.LinkEngine {
       // Epoch records are frequent, and need no reconciliation.
       if (change.kind !== 'source-epochs' && change.kind !== 'coordinator') matters = true
     }
+    if (matters) this.forwarding.recordsChanged()
     if (!matters || !this.#unsubscribe) return
     void this.#reconciler.run()
     if (this.ready) this.#publisher?.changed()

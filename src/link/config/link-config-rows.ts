@@ -54,6 +54,10 @@ const generalRows = {
       'Set at the source site. Lets the destination create and delete ACLs ' +
       'that deny WRITE on topics, for a cutover.',
   }),
+  'tunnel.allow.produce': booleanRow({
+    default: false,
+    doc: 'Set at the source site. Lets the destination write to source topics, for produce forwarding.',
+  }),
   'cluster.link.paused': booleanRow({ default: false, doc: 'Pauses the whole link.' }),
   'cluster.link.prefix': stringRow({
     default: '',
@@ -123,6 +127,12 @@ const syncRows = {
     default: 'fail',
     values: ['fail', 'truncate'],
     doc: 'What to do when the source lost data that the mirror has.',
+  }),
+  'mirror.produce.forwarding.enable': booleanRow({
+    default: false,
+    doc:
+      'Lets producers write to active mirrors, by forwarding their batches to the source. ' +
+      "The link's principal needs WRITE there. Not available in client mode.",
   }),
   'mirror.keep.retention.on.failover': booleanRow({
     default: false,

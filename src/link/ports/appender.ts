@@ -33,6 +33,8 @@ export interface Appender {
    * append.
    */
   readonly tracksLeaderEpochs: boolean
+  /** True if clients send their Produce requests to the node that mirrors a partition, so that it can forward them. */
+  readonly receivesProduce?: boolean
   /** Rejects unless this node mirrors the partition. */
   open(topicId: Uuid, partition: number): Promise<MirrorLog>
   /** Truncates a log that `open` would open, durably. Absent if an append cannot be undone. */

@@ -1,6 +1,7 @@
 /** The remote cluster of a link. `src/source` implements it. */
 
 import type { OffsetSpec, SourceBroker, SourceTopic } from '../../core/cluster-metadata.ts'
+import type { ForwardedBatch, ForwardResult } from '../../core/produce-forwarding.ts'
 import type { AclBinding, ClusterAcls } from './acl-ports.ts'
 import type { IsolationLevel } from './appender.ts'
 import type { EpochEnd, SourceFetcher } from './fetch-sink.ts'
@@ -102,8 +103,16 @@ export interface SourceCluster extends SourceGroups {
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>
   readonly fetcher: SourceFetcher
   readonly admin: SourceAdmin
+  /** Absent if the source cannot be written to. */
+  readonly producer?: SourceProducer | undefined
   /** Closes all connections and waits for them. */
   close(): Promise<void>
+}
+
+/** Writes forwarded batches to the leaders of a source. */
+export interface SourceProducer {
+  /** Sends the batch at most once, and only to the topic with this id. Never rejects. */
+  send(topic: Pick<SourceTopic, 'name' | 'topicId'>, batch: ForwardedBatch): Promise<ForwardResult>
 }
 
 /** The administrative requests that only a cutover sends to a source. Every method rejects with SourceError. */

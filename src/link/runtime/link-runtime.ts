@@ -154,6 +154,12 @@ export class LinkRuntime {
     return release
   }
 
+  /** See `Forwarder.drain`. */
+  async drainForwarding(mirrorTopic: string): Promise<void> {
+    const record = this.#parts.desired.mirror(this.linkId, mirrorTopic)
+    if (record) await this.#parts.forwarding.drain(record.topicId)
+  }
+
   /** Resolves when the sync writes in flight have finished. Sends no request to the source. */
   async syncsSettled(): Promise<void> {
     await this.#writes.settled()

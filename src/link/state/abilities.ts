@@ -2,6 +2,7 @@
 import { type MirrorAction, mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
+import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import type { Destination, DestinationAdmin, Takeover } from '../ports/index.ts'
 
@@ -20,6 +21,12 @@ export const supportsAction = (destination: Abilities, action: MirrorAction): bo
 
 /** Throws LINK_CONFIG_INVALID for a property that the destination cannot honor. */
 export function assertSupported({ appender }: Abilities, configs: LinkConfigs): void {
+  if (configs.must(FORWARDING_KEY) && !appender.receivesProduce) {
+    const problem =
+      'cannot be true, because producers do not connect to the nodes of this destination. ' +
+      'Use joined or standalone mode, or move the producers at the cutover'
+    throw linkError('LINK_CONFIG_INVALID', { key: FORWARDING_KEY, problem })
+  }
   const key = 'mirror.unclean.truncation.policy'
   if (appender.truncate || configs.must(key) !== 'truncate') return
   const problem =

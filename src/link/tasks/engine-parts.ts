@@ -54,6 +54,8 @@ export interface EngineParts {
   readonly nodes: OtherNodes
   /** The mirror topics that this node must not fetch, because a coordinator on another node holds them. */
   readonly heldTopicIds: Set<Uuid>
+  /** The Produce requests that this node forwards. See `Forwarder`. */
+  readonly forwarding: { drain(topicId: Uuid): Promise<void> }
   /** True if this node is the link coordinator. Other nodes only mirror the partitions that they lead. */
   readonly coordinates: () => boolean
   /** How long a reverse waits for transactions that are open in the topic. */

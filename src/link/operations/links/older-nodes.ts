@@ -1,11 +1,13 @@
 /** Refuses link properties that the nodes of an earlier release would not follow. */
 import { linkError } from '../../api/errors.ts'
+import { FORWARDING_KEY } from '../../config/forwarding-configs.ts'
 import { regexFiltersKey } from '../../config/name-filters.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 
 type Properties = ReadonlyMap<string, string>
 
-const SCHEMAS_KEY = 'schema.sync.enable'
+/** As the link coordinator, an older node would promote mirrors without their schemas or their producers' state. */
+const NEWER_SWITCHES = ['schema.sync.enable', FORWARDING_KEY]
 
 /** A node that is down goes unnoticed. The link's record keeps it from running a link with a REGEX filter. */
 export async function assertNodesSupport(
@@ -14,9 +16,7 @@ export async function assertNodesSupport(
   present: Properties = new Map(),
 ): Promise<void> {
   const regexKey = regexFiltersKey(present) === undefined ? regexFiltersKey(wanted) : undefined
-  // As the link coordinator, such a node would promote mirrors without their schemas.
-  const enablesSchemas = wanted.get(SCHEMAS_KEY) === 'true' && present.get(SCHEMAS_KEY) !== 'true'
-  const key = regexKey ?? (enablesSchemas ? SCHEMAS_KEY : undefined)
+  const key = regexKey ?? NEWER_SWITCHES.find(name => wanted.get(name) === 'true' && present.get(name) !== 'true')
   if (key === undefined) return
   const older = await nodes.older()
   if (older.length === 0) return

@@ -1,0 +1,50 @@
+/** The port between the broker, which receives a Produce request for a mirror, and the link that forwards it. */
+
+export interface ProduceForwarding {
+  /** Undefined unless batches for this topic are forwarded, so that the write gate decides. Does no I/O. */
+  route(topicId: string): ForwardingRoute | undefined
+}
+
+export type ForwardingRoute =
+  | OpenRoute
+  /** The topic is changing hands. The request waits, and then looks its route up again. */
+  | { readonly kind: 'held'; readonly message: string; readonly released: AbortSignal }
+  /** The mirror is not being fetched. The producer must retry. */
+  | { readonly kind: 'unavailable'; readonly message: string }
+
+/** Valid only in the event loop turn in which `route` returned it. */
+export interface OpenRoute {
+  readonly kind: 'open'
+  /** Topics with the same link id share a source. */
+  readonly linkId: string
+  /** Aborted when the mirror stops following its source. Whatever is appended later is not the source's. */
+  readonly interrupted: AbortSignal
+  /** How far the partition is behind its source. Null if that is unknown. */
+  lagMs(partition: number): number | null
+  /** Sends the batch at most once, with acks=all. Never rejects. */
+  send(batch: ForwardedBatch): Promise<ForwardResult>
+}
+
+export interface ForwardedBatch {
+  readonly partition: number
+  /** One verified batch, which already has the source's producer id. */
+  readonly records: Buffer
+  /** How long the source may wait for its replicas. */
+  readonly timeoutMs: number
+  /** The batch is refused if it cannot be sent within this time, or if its broker has been silent for that long. */
+  readonly sendWithinMs: number
+  /** Identifies the client's connection, whose batches for one partition reach the source in order. */
+  readonly sender: number
+}
+
+export type ForwardResult =
+  | { readonly kind: 'written'; readonly baseOffset: number; readonly logAppendTimeMs: bigint }
+  /** The source's error response. */
+  | {
+      readonly kind: 'rejected'
+      readonly errorCode: number
+      readonly message: string
+      readonly recordErrors: readonly { readonly batchIndex: number; readonly message: string | null }[]
+    }
+  /** `unsent`: the source does not have the batch. `unknown`: it may have it. */
+  | { readonly kind: 'unsent' | 'unknown'; readonly message: string }

@@ -1,0 +1,7 @@
+/** Reads whether a link forwards Produce requests from its stored properties. */
+
+export const FORWARDING_KEY = 'mirror.produce.forwarding.enable'
+
+/** Takes `LinkRecord.configs` or `LinkConfigs.overrides`. */
+export const forwardsProduce = (properties: ReadonlyMap<string, string> | undefined): boolean =>
+  properties?.get(FORWARDING_KEY) === 'true'

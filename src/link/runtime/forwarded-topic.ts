@@ -1,0 +1,139 @@
+/** Forwards the batches of one mirror on this node: its route, its batches in flight, and the source's refusals. */
+import type { ForwardedBatch, ForwardingRoute, ForwardResult } from '../../core/produce-forwarding.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { producerIdAt } from '../../protocol/batches/batch-layout.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import type { SourceProducer } from '../ports/index.ts'
+import { holdsForwarding } from '../state/forwarding-hold.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { followsSource } from '../state/records/mirror-topic-state.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import type { LinkRuntime } from './link-runtime.ts'
+
+export interface ForwardedTopicParts extends Pick<EngineParts, 'desired' | 'clock' | 'logger'> {
+  runtime(linkId: Uuid): LinkRuntime | undefined
+}
+
+/** How long after a hold the source's brokers may still enforce a write block that was removed. */
+const UNBLOCK_MS = 30_000
+const DRAIN_MS = 10_000
+const WARNING_INTERVAL_MS = 60_000
+
+export class ForwardedTopic {
+  readonly linkId: Uuid
+  readonly #parts: ForwardedTopicParts
+  readonly #inFlight = new Set<Promise<unknown>>()
+  /** Defined while the topic is held. */
+  #held: AbortController | undefined
+  #releasedMs = Number.NEGATIVE_INFINITY
+  /** Defined while the log receives only the source's batches. */
+  #following: AbortController | undefined
+  #warnedMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: ForwardedTopicParts, linkId: Uuid) {
+    this.linkId = linkId
+    this.#parts = parts
+  }
+
+  route(record: MirrorRecord): ForwardingRoute {
+    this.update(record)
+    if (this.#held) {
+      const message = `${this.#subject(record)} is being switched over.`
+      return { kind: 'held', message, released: this.#held.signal }
+    }
+    const runtime = this.#parts.runtime(this.linkId)
+    const producer = runtime?.source?.producer
+    if (!this.#following || !producer || !runtime.fetches(record.mirrorTopic, record.topicId))
+      return { kind: 'unavailable', message: `${this.#subject(record)} ${whyUnavailable(record, runtime)}.` }
+    const metricsOf = (partition: number) => runtime.mirror(record.mirrorTopic)?.metrics[partition]
+    return {
+      kind: 'open',
+      linkId: this.linkId,
+      interrupted: this.#following.signal,
+      lagMs: partition => {
+        const progress = metricsOf(partition)?.progressAt(this.#parts.clock.monotonicMs())
+        return progress?.lagMs ?? progress?.behindMs ?? null
+      },
+      send: async batch => {
+        const isAnonymous = producerIdAt(batch.records, 0) < 0n
+        const count = isAnonymous ? metricsOf(batch.partition)?.traffic.forwarding() : undefined
+        const result = await this.#send(producer, record, batch)
+        count?.(result.kind === 'written' ? result.baseOffset : undefined)
+        return result
+      },
+    }
+  }
+
+  /** Releases the held requests, and interrupts those that wait for a mirror that no longer follows its source. */
+  update(record: MirrorRecord): void {
+    if (holdsForwarding(this.#parts.desired, record)) this.#held ??= new AbortController()
+    else this.#release()
+    if (followsSource(record.state) && !record.stopping) this.#following ??= new AbortController()
+    else this.#interrupt()
+  }
+
+  close(): void {
+    this.#release()
+    this.#interrupt()
+  }
+
+  /** Resolves when the batches that are in flight now have a result. */
+  async drain(): Promise<void> {
+    const late = Promise.withResolvers<never>()
+    const timer = this.#parts.clock.after(DRAIN_MS, () =>
+      late.reject(new Error(`the source has not responded to ${this.#inFlight.size} forwarded batch(es)`)),
+    )
+    await Promise.race([Promise.all(this.#inFlight), late.promise]).finally(() => timer.cancel())
+  }
+
+  #release(): void {
+    if (!this.#held) return
+    this.#releasedMs = this.#parts.clock.monotonicMs()
+    this.#held.abort()
+    this.#held = undefined
+  }
+
+  #interrupt(): void {
+    this.#following?.abort()
+    this.#following = undefined
+  }
+
+  async #send(producer: SourceProducer, record: MirrorRecord, batch: ForwardedBatch): Promise<ForwardResult> {
+    const sent = producer.send({ name: record.sourceTopic, topicId: record.sourceTopicId }, batch)
+    this.#inFlight.add(sent)
+    const result = await sent
+    this.#inFlight.delete(sent)
+    return result.kind === 'rejected' ? this.#explained(record, result) : result
+  }
+
+  /** An authorization error would tell the producer that its own principal lacks a permission. */
+  #explained(record: MirrorRecord, result: Extract<ForwardResult, { kind: 'rejected' }>): ForwardResult {
+    const isDenied = result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    if (!isDenied && result.errorCode !== ErrorCode.POLICY_VIOLATION) return result
+    const { clock, logger } = this.#parts
+    const nowMs = clock.monotonicMs()
+    // A cutover or a reverse blocks writes at the source, and the producer must outlast that.
+    if (this.#held || !this.#following || nowMs - this.#releasedMs < UNBLOCK_MS)
+      return { kind: 'unsent', message: `${this.#subject(record)} is being switched over.` }
+    const cause = isDenied
+      ? `the link's principal may not write to source topic '${record.sourceTopic}'. Grant it WRITE at the source.`
+      : `the source refuses writes: ${result.message}`
+    const message = `${this.#subject(record)} cannot forward records, because ${cause}`
+    if (nowMs - this.#warnedMs >= WARNING_INTERVAL_MS) {
+      this.#warnedMs = nowMs
+      logger.warn('the source refuses forwarded records', { topic: record.mirrorTopic, reason: message })
+    }
+    return { ...result, errorCode: ErrorCode.POLICY_VIOLATION, message }
+  }
+
+  #subject({ mirrorTopic }: MirrorRecord): string {
+    return `Mirror '${mirrorTopic}' of link '${this.#parts.desired.link(this.linkId)?.name ?? this.linkId}'`
+  }
+}
+
+function whyUnavailable({ state }: MirrorRecord, runtime: LinkRuntime | undefined): string {
+  if (state === 'PAUSED' || state === 'FAILED')
+    return `is ${state} and forwards no records. Resume it, or fail it over to write to it`
+  if (runtime?.configs.must('cluster.link.paused')) return 'forwards no records while the link is paused'
+  return 'forwards no records until it fetches from its source'
+}
