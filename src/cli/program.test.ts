@@ -262,6 +262,25 @@ test('deleting a link with stranded records says so before it asks', async () =>
   }
 })
 
+test('mirrors show their direct and forwarded traffic, and an unknown or rare one is not 0', async () => {
+  const engine = new FakeEngine()
+  engine.links = [fakeLink('west', ZERO_UUID)]
+  const known = { directRecordsPerSecond: 0.0167, forwardedRecordsPerSecond: 1200, directQuietMs: 42_000 }
+  const unknown = { directRecordsPerSecond: null, forwardedRecordsPerSecond: null, directQuietMs: null }
+  engine.mirrors = [
+    { ...fakeMirror('orders'), traffic: known },
+    { ...fakeMirror('clicks'), traffic: unknown },
+  ]
+  const print = async (text: string) => (await lockstep(engine, `${text} --link west`.split(' '))).out
+  match(await print('mirror list'), /orders .* 0\.0167\/s\W+1,200\/s.*\n.*clicks .* unknown\W+unknown/)
+  match(await print('mirror describe orders'), /source: 0\.0167\/s\. Forwarded: 1,200\/s\..*at least\s42\.0\ss/s)
+  const rows = JSON.parse(await print('mirror list -o json')) as { direct_records_per_second: unknown }[]
+  deepStrictEqual(
+    rows.map(row => row.direct_records_per_second),
+    [0.0167, null],
+  )
+})
+
 test('--version and --help exit with 0', async () => {
   deepStrictEqual((await lockstep(new FakeEngine(), ['--version'])).out, '1.2.3\n')
   strictEqual((await lockstep(new FakeEngine(), ['mirror', '--help'])).code, 0)

@@ -83,3 +83,17 @@ test('each node tells the partitions that it leads, and only the coordinator wha
   match(text, /lockstep_fetch_throttle_seconds\{link="west"\}/)
   doesNotMatch(text, /lockstep_(mirror_state|link_state|acls_owned|link_task_state|group_offsets_synced_total)\{/)
 })
+
+test('unknown traffic of a forwarding mirror has no sample', () => {
+  const fake = engine()
+  const known = { directRecordsPerSecond: 0, forwardedRecordsPerSecond: 12.5, directQuietMs: 61_500 }
+  const unknown = { directRecordsPerSecond: null, forwardedRecordsPerSecond: null, directQuietMs: null }
+  fake.mirrors.push({ ...fakeMirror('moved'), traffic: known }, { ...fakeMirror('lagging'), traffic: unknown })
+  const samples = linkMetrics(fake, { perPartition: true }).match(/^lockstep_mirror_(direct|forwarded)_.*/gm)
+  strictEqual(
+    samples?.join('\n'),
+    'lockstep_mirror_direct_records_per_second{link="west",topic="moved"} 0\n' +
+      'lockstep_mirror_forwarded_records_per_second{link="west",topic="moved"} 12.5\n' +
+      'lockstep_mirror_direct_quiet_seconds{link="west",topic="moved"} 61.5',
+  )
+})

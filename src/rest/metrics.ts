@@ -11,6 +11,7 @@ import {
   type LinkView,
   type MirrorLagView,
   type MirrorView,
+  type ProduceTraffic,
 } from '../link/api/engine-api.ts'
 
 /** One metric family. */
@@ -84,6 +85,14 @@ const perCutover =
       return found === null ? [] : [{ labels: { link }, value: found }]
     })
 
+const perForwardingMirror =
+  (value: (traffic: ProduceTraffic) => number | null) =>
+  ({ mirrors }: Facts): Sample[] =>
+    mirrors.flatMap(({ linkName: link, mirrorTopicName: topic, traffic }) => {
+      const found = traffic ? value(traffic) : null
+      return found === null ? [] : [{ labels: { link, topic }, value: found }]
+    })
+
 const PARTITION_LABELS = ['link', 'topic', 'partition'] as const
 
 /** Every family that this module renders. */
@@ -141,6 +150,36 @@ export const linkMetricRows: readonly LinkMetric[] = [
     help: 'Record batches mirrored into the partition since the node started',
     labels: PARTITION_LABELS,
     samples: perPartition(lag => lag.mirroredBatches, 'sum'),
+  },
+  {
+    name: 'lockstep_mirror_direct_records_per_second',
+    ofCoordinator: true,
+    type: 'gauge',
+    help:
+      'Records that reached the source topic without being forwarded, averaged over at most a minute; ' +
+      'absent if unknown, or without produce forwarding',
+    labels: ['link', 'topic'],
+    samples: perForwardingMirror(traffic => traffic.directRecordsPerSecond),
+  },
+  {
+    name: 'lockstep_mirror_forwarded_records_per_second',
+    ofCoordinator: true,
+    type: 'gauge',
+    help:
+      'Records that the link forwarded to the source topic, averaged over at most a minute; ' +
+      'absent if unknown, or without produce forwarding',
+    labels: ['link', 'topic'],
+    samples: perForwardingMirror(traffic => traffic.forwardedRecordsPerSecond),
+  },
+  {
+    name: 'lockstep_mirror_direct_quiet_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help:
+      'Lower bound on the time for which no record has reached the source topic directly; ' +
+      'absent if unknown, or without produce forwarding',
+    labels: ['link', 'topic'],
+    samples: perForwardingMirror(traffic => secondsOf(traffic.directQuietMs ?? undefined)),
   },
   {
     name: 'lockstep_mirror_state',

@@ -198,6 +198,7 @@ export class FakeCluster {
       appender: {
         isolation: 'read_uncommitted',
         comparison: 'batch',
+        receivesProduce: true,
         get tracksLeaderEpochs() {
           return cluster.fence.isExternal
         },

@@ -31,7 +31,6 @@ import {
   truncateReported,
   truncateToSource,
 } from './partition/repairs.ts'
-import type { ForwardedProducerTest } from './partition/traffic-meter.ts'
 import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */
@@ -59,8 +58,8 @@ export interface MirrorSettings {
   readonly truncationPolicy: 'fail' | 'truncate'
   /** How long a failure of the topic at the source is retried. */
   readonly retryTimeoutMs: number
-  /** Undefined unless the link forwards produce requests. */
-  readonly isForwardedProducer?: ForwardedProducerTest | undefined
+  /** The link forwards produce requests, so the mirror counts how records reach its source. */
+  readonly forwardsProduce?: boolean
 }
 
 export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' | 'audits' | 'compaction'> {

@@ -4,6 +4,7 @@ import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
+import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
@@ -94,8 +95,7 @@ export class MirrorTopic {
     if (record.stateEpoch !== this.#stateEpoch || !this.#compaction) this.#noteCompaction()
     this.#stateEpoch = record.stateEpoch
     this.#grow(record)
-    const { isForwardedProducer } = this.#options.settings()
-    for (const metrics of this.#metrics) metrics.meterTraffic(isForwardedProducer, this.#options.clock.monotonicMs())
+    this.#meterTraffic()
     const failed = new Set(record.failures.map(failure => failure.partition))
     const stops = this.#partitions.map(({ pipeline }, partition) => {
       if (!fetching || failed.has(partition) || !this.#leads(partition)) return pipeline.stop()
@@ -125,6 +125,12 @@ export class MirrorTopic {
       this.#partitions.push({ pipeline, watch: this.#watch(metrics, pipeline) })
       if (this.#leads(partition)) void pipeline.attach()
     }
+  }
+
+  #meterTraffic(): void {
+    const { settings, clock } = this.#options
+    const isForwarded = settings().forwardsProduce ? (id: bigint) => isForwardedBy(this.topicId, id) : undefined
+    for (const metrics of this.#metrics) metrics.meterTraffic(isForwarded, clock.monotonicMs())
   }
 
   /** Returns the strictest compaction settings seen so far. */

@@ -4,6 +4,7 @@ import { SerialQueue } from '../../core/serial-queue.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { TaskName } from '../api/task-rows.ts'
 import { connectionSettings, tunnelSettings } from '../config/connection-settings.ts'
+import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { logStartFollowsSource } from '../config/topic-rules.ts'
 import { isInbound } from '../config/tunnel-configs.ts'
@@ -343,6 +344,7 @@ export class LinkRuntime {
 }
 
 const mirrorSettingsOf = (configs: LinkConfigs): MirrorSettings => ({
+  forwardsProduce: forwardsProduce(configs.overrides),
   followLogStart: logStartFollowsSource(configs),
   truncationPolicy: configs.must('mirror.unclean.truncation.policy'),
   retryTimeoutMs: configs.must('cluster.link.retry.timeout.ms'),

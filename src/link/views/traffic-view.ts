@@ -1,5 +1,6 @@
 /** Sums up how records reach the source of a mirror topic, from the reports of the leaders of its partitions. */
 import { type ProduceTraffic, UNKNOWN_TRAFFIC } from '../api/traffic-api.ts'
+import { forwardsProduce } from '../config/forwarding-configs.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { isFollowing, type LagParts, type Live, liveOf } from './lag-view.ts'
 
@@ -9,7 +10,7 @@ export function produceTraffic(
   record: MirrorRecord,
   { runtime, topic, partitions }: Live = liveOf(context, record),
 ): ProduceTraffic | undefined {
-  if (!runtime || !topic?.metrics[0]?.traffic.isOn || record.state === 'STOPPED') return undefined
+  if (!forwardsProduce(runtime?.configs.overrides) || record.state === 'STOPPED') return undefined
   // A producer may write to a source partition that the mirror lacks.
   if (!isFollowing(record) || (topic?.sourcePartitions ?? 0) > partitions.length) return UNKNOWN_TRAFFIC
   return sumTraffic(partitions.map(({ report }) => report?.traffic ?? UNKNOWN_TRAFFIC))

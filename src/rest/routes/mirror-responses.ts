@@ -32,6 +32,13 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
     reason: mirror.reason,
     ...healthData(mirror.health),
     held: mirror.held,
+    ...(mirror.traffic && {
+      produce_traffic: {
+        direct_records_per_second: mirror.traffic.directRecordsPerSecond,
+        forwarded_records_per_second: mirror.traffic.forwardedRecordsPerSecond,
+        direct_quiet_ms: mirror.traffic.directQuietMs,
+      },
+    }),
     stop_points: mirror.stopPoints.map(point => ({
       partition: point.partition,
       stop_offset: point.stopOffset,

@@ -81,6 +81,18 @@ export const MirrorData = item('KafkaMirrorData', {
   ...mirrorHealthFields,
   held: Type.Boolean(),
   ...lagFields,
+  /**
+   * Only while the link forwards produce requests, and until the mirror has stopped. Unknown values are null, for
+   * example after a restart or while the mirror lags. The rates are averages over at most the last minute.
+   */
+  produce_traffic: Type.Optional(
+    Type.Object({
+      direct_records_per_second: nullable(Type.Number()),
+      forwarded_records_per_second: nullable(Type.Number()),
+      /** A lower bound on the time for which no record has reached the source directly. */
+      direct_quiet_ms: nullable(Type.Integer()),
+    }),
+  ),
   stop_points: Type.Array(
     Type.Object({
       partition: Type.Integer(),

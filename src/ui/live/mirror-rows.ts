@@ -23,6 +23,7 @@ export interface MirrorRow {
   readonly lag: number | null
   readonly lagMs: number | null
   readonly catchUp: MirrorData['catch_up']
+  readonly traffic: MirrorData['produce_traffic']
   readonly sinceMs: number
   readonly actions: readonly string[]
 }
@@ -39,6 +40,7 @@ export function rowOf(mirror: MirrorData): MirrorRow {
     lag: lagOf(mirror),
     lagMs: mirror.lag_ms,
     catchUp: mirror.catch_up,
+    traffic: mirror.produce_traffic,
     sinceMs: mirror.state_time_ms,
     actions: mirror.allowed_actions,
   }
@@ -51,7 +53,7 @@ export const mirrorRows = signal<ReadonlyMap<string, MirrorRow> | undefined>(und
 const SINGLE_MAX = 20
 const SETTLE_MS = 300
 const RETRY_MS = 3000
-/** Events do not carry catch-up estimates, so a link with a backlog is reloaded: every 30 s at 10,000 partitions. */
+/** Events carry neither catch-up estimates nor traffic, so such links are reloaded: every 30 s at 10,000 partitions. */
 const RELOAD_MS_PER_PARTITION = 3
 
 /** Follows the mirrors of the link; returns how to stop. `failed` hears why they cannot be told. */
@@ -99,7 +101,7 @@ export function followMirrors(link: string, failed: (error: unknown) => void): (
   const stop = watchEvents(event => {
     if (event.type === 'lag' && event.link_name === link) {
       applyLags(event)
-      isAll ||= Date.now() >= reloadAtMs && hasBacklog(link)
+      isAll ||= Date.now() >= reloadAtMs && needsReload(link)
     }
     if (event.type === 'state' && event.link_name === link) changed.add(event.mirror_topic_name)
     if (event.type === 'missed') isAll = true
@@ -126,9 +128,9 @@ export function followMirrors(link: string, failed: (error: unknown) => void): (
   }
 }
 
-const hasBacklog = (link: string): boolean =>
+const needsReload = (link: string): boolean =>
   Boolean(links.peek()?.find(each => each.link_name === link)?.catch_up) ||
-  [...(mirrorRows.peek()?.values() ?? [])].some(row => row.catchUp)
+  [...(mirrorRows.peek()?.values() ?? [])].some(row => row.catchUp || row.traffic)
 
 function applyLags({ topics }: Extract<HeardEvent, { type: 'lag' }>): void {
   const known = mirrorRows.peek()

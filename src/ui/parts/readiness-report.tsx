@@ -14,6 +14,7 @@ const TITLES: Readonly<Record<string, string>> = {
   topics: 'Source topics',
   lag: 'Lag',
   producers: 'Live producers',
+  forwarding: 'Produce forwarding',
   groups: 'Consumer groups',
   transactions: 'Open transactions',
   configs: 'Topic configs',

@@ -1,6 +1,7 @@
 /** The mirrors of a link in a table that stays fluent with ten thousand of them: filter, order, many chosen at once. */
 import { useSignal } from '@preact/signals'
 import { useMemo } from 'preact/hooks'
+import { recordRateText } from '../../rest/schemas/traffic-text.ts'
 import { CreateMirrors } from '../actions/create-mirrors.tsx'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { RestoreTopics } from '../actions/restore-topics.tsx'
@@ -37,6 +38,23 @@ const COLUMNS: readonly GridColumn<MirrorRow>[] = [
   },
 ]
 
+const trafficColumn = (head: string, field: keyof NonNullable<MirrorRow['traffic']>): GridColumn<MirrorRow> => ({
+  name: field,
+  head,
+  width: '88px',
+  isNumeric: true,
+  isExtra: true,
+  sortBy: row => row.traffic?.[field] ?? null,
+  show: ({ traffic }) => (traffic ? recordRateText(traffic[field]) : '–'),
+})
+
+/** The traffic takes the place of the last column, so that the names keep their width. */
+const FORWARDING_COLUMNS: readonly GridColumn<MirrorRow>[] = [
+  ...COLUMNS.slice(0, -1),
+  trafficColumn('Direct', 'direct_records_per_second'),
+  trafficColumn('Forwarded', 'forwarded_records_per_second'),
+]
+
 const isOf = ({ status, healthReasons }: MirrorRow, wanted: string): boolean =>
   wanted === TROUBLED
     ? status === 'ACTIVE' && healthReasons.length > 0
@@ -50,11 +68,12 @@ export function LinkMirrors({ link, status }: { readonly link: string; readonly 
   const isRestoring = useSignal(false)
   const isTwoWay = links.value?.some(each => each.link_name === link && each.remote_cluster_id !== null) ?? false
   const rows = mirrorRows.value
+  const columns = [...(rows?.values() ?? [])].some(row => row.traffic) ? FORWARDING_COLUMNS : COLUMNS
   const shown = useMemo(() => {
     const part = text.value.trim().toLowerCase()
     const isShown = (row: MirrorRow) =>
       (status === undefined || isOf(row, status)) && (part === '' || row.name.toLowerCase().includes(part))
-    return inOrder([...(rows?.values() ?? [])].filter(isShown), COLUMNS, order.value)
+    return inOrder([...(rows?.values() ?? [])].filter(isShown), columns, order.value)
   }, [rows, text.value, order.value, status])
   if (rows === undefined) return <Nothing>Loading…</Nothing>
   const chosen = [...selected.value].flatMap(name => rows.get(name) ?? [])
@@ -92,7 +111,7 @@ export function LinkMirrors({ link, status }: { readonly link: string; readonly 
       <Grid
         label={`Mirrors of ${link}`}
         rows={shown}
-        columns={COLUMNS}
+        columns={columns}
         order={order}
         selected={selected}
         keyOf={row => row.name}

@@ -7,6 +7,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { lagOf, mirrorHealthOf, reasonText } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { trafficText } from '../../rest/schemas/traffic-text.ts'
 import { textOf } from '../actions/action-text.ts'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { ApiError, call } from '../api/api-client.ts'
@@ -115,6 +116,7 @@ function Metrics({ seen, link }: { readonly seen: Seen; readonly link: string })
       <CutoverNotice link={link} topic={topic} />
       <MirrorStranded mirror={mirror} />
       <Reasons mirror={mirror} />
+      {mirror.produce_traffic ? <Notice tone="calm">{trafficText(mirror.produce_traffic, durationText)}</Notice> : null}
       {mirror.catch_up ? (
         <div class="card padded">
           <CatchUpBar catchUp={mirror.catch_up} />

@@ -2,6 +2,7 @@
 
 import { mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
+import { trafficText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printFacts, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText, grouped, timeText } from '../../words.ts'
@@ -60,6 +61,12 @@ const STRANDED: Column<Row> = {
 /** Each row gets a copy, because YAML would print a shared object as an alias. */
 const CATCH_UP: Column<Row> = { heading: 'Catch-up', key: 'catch_up', value: row => ({ ...row.mirror.catch_up }) }
 
+const TRAFFIC: Column<Row> = {
+  heading: 'Produce Traffic',
+  key: 'produce_traffic',
+  value: row => ({ ...row.mirror.produce_traffic }),
+}
+
 const HEALTH: readonly Column<Row>[] = [
   { heading: 'Health', key: 'health', value: row => mirrorHealthOf(row.mirror).health },
   { heading: 'Reasons', key: 'health_reasons', value: row => structuredClone(row.mirror.health_reasons) },
@@ -72,6 +79,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   const columns = mirror.stranded?.records ? [...COLUMNS, STRANDED] : [...COLUMNS]
   if (context.format === 'human' && context.terminal.outIsScreen) columns.push(TIME_LAG)
   if (mirror.catch_up && context.format !== 'human') columns.push(CATCH_UP)
+  if (mirror.produce_traffic && context.format !== 'human') columns.push(TRAFFIC)
   if (context.format !== 'human') columns.push(...HEALTH)
   printRows(context, rows, { columns, empty: '' })
   if (context.format !== 'human') return
@@ -90,6 +98,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   const isShown = (text: string): boolean =>
     reasons.some(({ message }) => message.includes(text) || text.includes(message))
   if (mirror.catch_up) note(`Catch-up: ${catchUpDetails(mirror.catch_up)}`)
+  if (mirror.produce_traffic) note(trafficText(mirror.produce_traffic, timeText))
   for (const { partition, reason } of lags)
     if (reason !== null && !mirror.reason?.includes(reason) && !isShown(reason))
       note(`Partition ${partition}: ${reason}`)

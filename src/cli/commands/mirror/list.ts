@@ -2,6 +2,7 @@
 
 import { lagOf, mirrorHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
+import { recordRateText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
@@ -22,6 +23,20 @@ const STRANDED: Column<MirrorData> = {
   heading: 'Stranded Records',
   key: 'stranded_records',
   value: mirror => mirror.stranded?.records,
+}
+
+const TRAFFIC: readonly Column<MirrorData>[] = [
+  trafficColumn('Direct', 'direct_records_per_second'),
+  trafficColumn('Forwarded', 'forwarded_records_per_second'),
+]
+
+function trafficColumn(heading: string, key: keyof NonNullable<MirrorData['produce_traffic']>): Column<MirrorData> {
+  return {
+    heading,
+    key,
+    value: mirror => mirror.produce_traffic?.[key],
+    text: ({ produce_traffic: traffic }) => (traffic ? recordRateText(traffic[key]) : '-'),
+  }
 }
 
 const HEALTH: Column<MirrorData> = { heading: 'Health', key: 'health', value: mirror => mirrorHealthOf(mirror).health }
@@ -80,14 +95,17 @@ export const listMirrors: CommandAction<Options> = async (context, _args, { link
 }
 
 function columnsOf({ format, terminal }: CommandContext, mirrors: readonly MirrorData[]): Column<MirrorData>[] {
-  const stranded = mirrors.some(mirror => mirror.stranded?.records) ? [STRANDED] : []
-  if (format !== 'human') return [...COLUMNS, ...stranded, HEALTH, REASONS]
+  const optional = [
+    ...(mirrors.some(mirror => mirror.stranded?.records) ? [STRANDED] : []),
+    ...(mirrors.some(mirror => mirror.produce_traffic) ? TRAFFIC : []),
+  ]
+  if (format !== 'human') return [...COLUMNS, ...optional, HEALTH, REASONS]
   if (terminal.outIsScreen) {
     const isPrefixed = mirrors.some(mirror => mirror.source_topic_name !== mirror.mirror_topic_name)
-    return [...SCREEN_COLUMNS, ...stranded, ...(isPrefixed ? [SOURCE_TOPIC] : [])]
+    return [...SCREEN_COLUMNS, ...optional, ...(isPrefixed ? [SOURCE_TOPIC] : [])]
   }
   const hasFaults = mirrors.some(mirror => mirrorHealthOf(mirror).reasons.length > 0)
-  return [...COLUMNS, ...stranded, ...(hasFaults ? [HEALTH] : [])]
+  return [...COLUMNS, ...optional, ...(hasFaults ? [HEALTH] : [])]
 }
 
 /** The worst partition; null if unknown. */

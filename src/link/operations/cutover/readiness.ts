@@ -16,6 +16,7 @@ import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
 import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
+import { checkForwarding } from './forwarding-check.ts'
 import { checkSchemas } from './schema-checks.ts'
 import { readGroups } from './source-groups.ts'
 import { checkTransactions } from './transaction-check.ts'
@@ -65,6 +66,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   const acls = link.source.describeAcls(link.signal)
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   const autoCreates = link.configs.must('auto.create.mirror.topics.enable')
+  const forwards = link.mirrorViews.values().some(view => view?.traffic)
   const limits = { timeoutMs: request.timeoutMs ?? TIMEOUT_MS, quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS }
   const checks = await Promise.all([
     run('mirrors', 'FAILED', async () => [
@@ -81,6 +83,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
         blocks && request.quietPeriodMs === undefined && rows.some(row => row.sourceLastWriteAgeMs !== undefined)
       return [...checkProducers(rows), ...checkQuietPeriod(link, limits, mayShrink)]
     }),
+    ...(forwards ? [run('forwarding', 'WARNING', async () => checkForwarding(link.mirrorViews))] : []),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
       const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
       return [...checkUnsyncable(link, rows), ...atSource]
