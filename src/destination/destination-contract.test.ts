@@ -97,6 +97,7 @@ async function joined(t: TestContext): Promise<DestinationAdapter> {
     ...parts,
     fence: new JoinedFence({
       ...parts,
+      kindOf: () => 'standard',
       security: { allowsIfNoAcl: false },
       clock: new ManualClock(),
       logger: silentLogger,

@@ -12,7 +12,7 @@ import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { HostCluster, HostTopic } from './host-cluster.ts'
 import { fetchLinkState } from './link-state.ts'
 import { describeProducers, type PartitionProducer } from './partition-producers.ts'
-import { findCollisions, type ProducerCollision, skipProducerIds } from './producer-collisions.ts'
+import { findCollisions, highestIssuedId, type ProducerCollision, skipProducerIds } from './producer-collisions.ts'
 import { retentionAtRisk } from './retention-risk.ts'
 import { topicsWithoutRunningNodes } from './running-nodes.ts'
 import { planTopic, type TopicPlan } from './topic-plan.ts'
@@ -116,8 +116,7 @@ export async function runKillSwitch(cluster: HostCluster, planned: KillSwitchRep
     planned.topics.map(({ name }) => name),
   )
   const mirrored = planned.topics.flatMap(({ producers }) => producers)
-  const highest = mirrored.map(({ producerId }) => producerId).sort((a, b) => Number(b - a))[0] ?? -1n
-  const warnings = [...planned.warnings, ...(await skipProducerIds(cluster, highest))]
+  const warnings = [...planned.warnings, ...(await skipProducerIds(cluster, highestIssuedId(mirrored)))]
   const unfenced = await mapBounded(planned.topics, TOPICS_IN_FLIGHT, async (topic): Promise<TopicOutcome> => {
     try {
       if (topic.plan) warnings.push(...(await unfenceTopic(cluster, planned.state, topic.plan)))

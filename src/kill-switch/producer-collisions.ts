@@ -10,6 +10,7 @@ import type { DesiredState } from '../link/state/desired-state.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import { isControl } from '../protocol/batches/batch-header.ts'
 import { batchesIn } from '../protocol/batches/batch-iteration.ts'
+import { isForwardedProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import { InitProducerIdApi } from '../protocol/messages/22-init-producer-id.ts'
 import { DescribeTransactionsApi } from '../protocol/messages/65-describe-transactions.ts'
 import { ListTransactionsApi } from '../protocol/messages/66-list-transactions.ts'
@@ -44,6 +45,10 @@ export function collides(
   if (host.producerEpoch <= mirrored.producerEpoch) return true
   return host.transaction !== undefined && host.transaction.coordinatorEpoch < mirrored.coordinatorEpoch
 }
+
+/** -1 if there is none. The ids of forwarded producers lie above all that a cluster issues, so they cannot collide. */
+export const highestIssuedId = (producers: readonly Pick<PartitionProducer, 'producerId'>[]): bigint =>
+  producers.reduce((highest, { producerId: id }) => (id > highest && !isForwardedProducerId(id) ? id : highest), -1n)
 
 /** Changes nothing. `mirrored` is the producer state of the mirrors that are about to become writable. */
 export async function findCollisions(

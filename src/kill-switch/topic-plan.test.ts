@@ -3,10 +3,10 @@ import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { bytesAtRisk } from '../core/retention-limits.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
-import { denyWrite, fenceConfigs } from '../destination/joined/fence-values.ts'
+import { denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
 import { aclKey } from '../metadata/acl.ts'
 import type { HostTopic } from './host-cluster.ts'
-import { collides } from './producer-collisions.ts'
+import { collides, highestIssuedId } from './producer-collisions.ts'
 import { planTopic, type TopicFacts } from './topic-plan.ts'
 
 const topicLedBy = (leaderId: number) =>
@@ -36,6 +36,27 @@ test('retention is restored only if it is known, wanted and unchanged by the ope
   equal(retention({ mirror: undefined }), undefined)
   equal(retention({ keepRetention: true }), undefined)
   equal(retention({ configs: new Map([...fenceConfigs, ['retention.ms', '9']]) }), undefined)
+})
+
+test("a forwarding fence gives the compression back, and leaves an operator's DENY", () => {
+  const fenced = {
+    configs: new Map([...fenceConfigs, ...forwardingConfigs]),
+    acls: new Set([aclKey(denyWrite('orders'))]),
+  }
+  const outcome = (more: Partial<NonNullable<TopicFacts['mirror']>>) => {
+    const planned = plan({ ...fenced, mirror: { ...mirror, ...more } })
+    return [planned?.configs.get('compression.type'), planned?.acls.length]
+  }
+  deepEqual(outcome({ fence: 'forwarding' }), [null, 0])
+  deepEqual(outcome({ fence: 'changing', trueConfigs: new Map([['compression.type', 'zstd']]) }), ['zstd', 1])
+  deepEqual(outcome({}), [undefined, 1], 'with the standard fence, gzip is the intended value')
+  equal(plan({ ...fenced, configs: new Map(), mirror: { ...mirror, fence: 'forwarding' } }), undefined)
+  match(String(plan({ ...fenced, mirror: undefined })?.warnings), /keeps compression.type=gzip/)
+})
+
+test('the ids of forwarded producers are not skipped', () => {
+  equal(highestIssuedId([3n, 1n << 62n, 9n].map(producerId => ({ producerId }))), 9n)
+  equal(highestIssuedId([]), -1n)
 })
 
 test("transactions that may be the host's own are never aborted", () => {

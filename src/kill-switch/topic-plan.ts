@@ -1,5 +1,5 @@
 /** Decides what the kill switch does to one topic. Pure. */
-import { allowAll, denyWrite, fenceConfigs } from '../destination/joined/fence-values.ts'
+import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
 import type { MirrorRecord } from '../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../link/state/records/mirror-topic-state.ts'
 import { type AclEntry, aclKey } from '../metadata/acl.ts'
@@ -8,7 +8,7 @@ import type { HostTopic } from './host-cluster.ts'
 export interface TopicFacts {
   readonly topic: HostTopic
   /** Undefined if the link state is unavailable or does not list the topic. */
-  readonly mirror: Pick<MirrorRecord, 'linkId' | 'state' | 'trueConfigs'> | undefined
+  readonly mirror: Pick<MirrorRecord, 'linkId' | 'state' | 'trueConfigs' | 'fence'> | undefined
   readonly configs: ReadonlyMap<string, string | null>
   readonly brokerIds: readonly number[]
   /** The `aclKey` of every ACL that may belong to a write fence. */
@@ -45,7 +45,9 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
   const isLimited = hasFenceLimit(facts.configs)
   if (!mirror && ![...fenceConfigs].every(([key, value]) => facts.configs.get(key) === value))
     throw new Error('it is not a mirror topic')
-  if (mirror?.state === 'STOPPED' || !(isLimited || facts.acls.has(aclKey(denyWrite(topic.name))))) return undefined
+  // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
+  const isOurs = (acl: AclEntry): boolean => mirror?.fence !== 'forwarding' && facts.acls.has(aclKey(acl))
+  if (mirror?.state === 'STOPPED' || !(isLimited || isOurs(denyWrite(topic.name)))) return undefined
   const offline = topic.partitions.filter(({ leaderId }) => leaderId < 0).map(({ partitionIndex }) => partitionIndex)
   if (offline.length > 0)
     throw new Error(
@@ -66,7 +68,7 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     inSync,
     replicas: live.map(partition => [...partition.inSync, ...partition.lagging]),
     holdsSourceProducers: isLimited && !(mirror && isOrdinaryLog(mirror.state)),
-    acls: [denyWrite(topic.name), allowAll(topic.name)].filter(acl => facts.acls.has(aclKey(acl))),
+    acls: [denyWrite(topic.name), allowAll(topic.name)].filter(isOurs),
     configs: restoredConfigs(facts),
     warnings: warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
   }
@@ -80,7 +82,10 @@ function restoredConfigs({ mirror, configs, keepRetention, syncedConfigs }: Topi
   // The brokers' default may be shorter than the retention of the source, which the link was meant to copy.
   const isUnknown = (key: string) => key !== SIZE_LIMIT && syncedConfigs?.has(key) && !mirror?.trueConfigs.has(key)
   const fenced = keys.filter(key => configs.get(key) === fenceConfigs.get(key) && !isUnknown(key))
-  return new Map(fenced.map(key => [key, mirror?.trueConfigs.get(key) ?? null]))
+  const ofForwarding = [...forwardingConfigs].filter(([key, value]) => mirror?.fence && configs.get(key) === value)
+  return new Map(
+    [...fenced, ...ofForwarding.map(([key]) => key)].map(key => [key, mirror?.trueConfigs.get(key) ?? null]),
+  )
 }
 
 function warningsOf({ topic: { name }, mirror, configs }: TopicFacts, inSyncMin: number): string[] {
@@ -92,6 +97,8 @@ function warningsOf({ topic: { name }, mirror, configs }: TopicFacts, inSyncMin:
     )
   else if (mirror.state.startsWith('PENDING_') && mirror.state !== 'PENDING_STOPPED')
     warnings.push(`"${name}" is ${mirror.state}. The other cluster may accept writes to this topic too.`)
+  if (!mirror && [...forwardingConfigs].every(([key, value]) => configs.get(key) === value))
+    warnings.push(`"${name}" keeps compression.type=gzip. Delete that config if its link forwarded produce requests.`)
   const minIsr = Number(configs.get('min.insync.replicas'))
   if (inSyncMin < minIsr)
     warnings.push(

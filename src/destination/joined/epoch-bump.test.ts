@@ -6,7 +6,7 @@ import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-
 import { EpochBump } from './epoch-bump.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
 
-function fixture(replicas: readonly number[] = [1001, 1, 2], isr: readonly number[] = replicas) {
+function fixture(replicas: readonly number[] = [1001, 1, 2], isr: readonly number[] = replicas, forwards = false) {
   const cluster = new FakeJoinedCluster([javaBroker(1), javaBroker(2), lockstepBroker(1001), lockstepBroker(1002)])
   cluster.addTopic('orders', [replicas])
   const placed = () => {
@@ -15,7 +15,12 @@ function fixture(replicas: readonly number[] = [1001, 1, 2], isr: readonly numbe
     return partition
   }
   Object.assign(placed(), { isr })
-  const epochBump = new EpochBump({ brokerId: 1001, controller: cluster.controller, logger: silentLogger })
+  const epochBump = new EpochBump({
+    brokerId: 1001,
+    controller: cluster.controller,
+    forwards: () => forwards,
+    logger: silentLogger,
+  })
   return { cluster, placed, begin: () => epochBump.begin(fakeId('orders'), 0) }
 }
 
@@ -31,6 +36,21 @@ test('an in-sync Kafka broker leads for a moment, and all is as before in a late
   ])
   const { leader, leaderEpoch, replicas } = placed()
   deepEqual([leader, leaderEpoch, replicas], [1001, before + 2, [1001, 1002, 1, 2]])
+})
+
+test('a partition of forwarded producers goes to the standby, and no Kafka broker leads it', async () => {
+  const replicas = [1001, 1002, 1, 2]
+  const { cluster, placed, begin } = fixture(replicas, replicas, true)
+  const before = placed().leaderEpoch
+  await rejects(begin(), /passed to node 1002/)
+  deepEqual(cluster.commands, ['orders-0 to 1002,1001,1,2', 'elect orders-0', 'orders-0 to 1001,1002,1,2'])
+  deepEqual([placed().leader, placed().leaderEpoch], [1002, before + 1])
+})
+
+test('without a standby in sync, a partition of forwarded producers can still be truncated', async () => {
+  const { placed, begin } = fixture([1001, 1002, 1, 2], [1001, 1, 2], true)
+  await begin()
+  deepEqual([placed().leader, placed().leaderEpoch], [1001, 2])
 })
 
 test('a node that stands in for another one leaves the order as it was', async () => {

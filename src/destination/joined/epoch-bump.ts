@@ -1,7 +1,8 @@
 /**
  * Starts a new leader epoch of a partition that this node leads, before the node truncates replicated records.
  * Followers detect a truncation only across epochs, and would otherwise keep those records. Kafka has no request for
- * this, so an in-sync Kafka broker leads briefly, behind the write fence.
+ * this, so an in-sync Kafka broker leads briefly, behind the write fence. Forwarded producers would not retry that
+ * broker's error, so their partition goes to the standby node, which truncates it in its own new epoch.
  */
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
@@ -18,6 +19,8 @@ export interface EpochBumpOptions {
   readonly controller: Pick<Controller, 'image'> & {
     readonly cluster: Pick<ClusterCommands, 'alterPartitionReassignments' | 'electLeaders'>
   }
+  /** True if producers write to the mirror through the node that leads it. */
+  readonly forwards: (topicId: Uuid) => boolean
   readonly logger: Logger
 }
 
@@ -37,8 +40,15 @@ export class EpochBump {
     if (before.removingReplicas.length > 0 || (isPending(before) && !isStalled(controller.image, before)))
       throw new Error(`partition ${partition} cannot be truncated during a reassignment`)
     const topic = this.#nameOf(topicId)
-    const standby = this.#standby(before)
     const about = { topic, partition }
+    const node = this.#options.forwards(topicId) ? this.#inSync(before, 'node') : undefined
+    if (node !== undefined) {
+      await this.#passTo(node, about, before)
+      // That node mirrors at once, so the caller's truncation offset will be outdated when this node leads again.
+      throw new Error(`partition ${partition} was passed to node ${node}, which truncates it in a new leader epoch`)
+    }
+    // A Kafka broker has all committed records and, unlike a node, mirrors nothing while it leads.
+    const standby = this.#inSync(before, 'broker')
     // Removing a replica would start an epoch too, but a broker outside the ISR may hold the only copy on Kafka.
     if (standby === undefined)
       throw new Error(`partition ${partition} cannot be truncated until a Kafka broker is in sync. Start its brokers`)
@@ -49,13 +59,24 @@ export class EpochBump {
     logger.info('started a new leader epoch so that followers detect the truncation', { topic, partition, leaderEpoch })
   }
 
-  /** Picks an in-sync Kafka broker: it has all committed records and, unlike a node, mirrors nothing while it leads. */
-  #standby({ isr }: PartitionImage): number | undefined {
+  /** Another replica of this kind that can lead. */
+  #inSync({ isr, leader }: PartitionImage, kind: 'broker' | 'node'): number | undefined {
     const { image } = this.#options.controller
     return isr.find(id => {
       const broker = image.brokers.get(id)
-      return broker !== undefined && isActiveBroker(broker) && !isLockstepNode(image, id)
+      const isOfKind = isLockstepNode(image, id) === (kind === 'node')
+      return id !== leader && broker !== undefined && isActiveBroker(broker) && isOfKind
     })
+  }
+
+  /** The order of the replicas is restored, so the leadership returns to the preferred node later. */
+  async #passTo(node: number, about: NamedPartition, { replicas }: PartitionImage): Promise<void> {
+    try {
+      await this.#reassign(about, [node, ...replicas.filter(id => id !== node)])
+      await this.#elect(about)
+    } finally {
+      await this.#reassign(about, replicas)
+    }
   }
 
   /**

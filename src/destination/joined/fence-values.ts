@@ -2,6 +2,7 @@
  * The topic configs and ACLs that keep clients from writing to a mirror while a Kafka broker leads it. JoinedFence
  * applies and removes them.
  */
+import type { FenceKind } from '../../link/ports/index.ts'
 import {
   type AclEntry,
   type AclImage,
@@ -24,6 +25,18 @@ export const fenceConfigs: ReadonlyMap<string, string> = new Map([
   ['retention.ms', '-1'],
   ['retention.bytes', '-1'],
 ])
+
+/**
+ * What the fence of a link that forwards has in place of ACLs. A Kafka leader compresses a client's batch, and then
+ * checks its size again. With gzip, even an empty record exceeds the limit. Markers are never compressed.
+ */
+export const forwardingConfigs: ReadonlyMap<string, string> = new Map([['compression.type', 'gzip']])
+
+/** The keys of the configs that a fence of this kind may have overridden. */
+export const overriddenKeys = (kind: FenceKind): string[] => [
+  ...fenceConfigs.keys(),
+  ...(kind === 'standard' ? [] : forwardingConfigs.keys()),
+]
 
 /** The settings of the cluster's authorizer. Functions take undefined if there is none. */
 export interface ClusterSecurity {
@@ -61,9 +74,13 @@ export const isFenceAcl = (acl: AclEntry): boolean => {
 }
 
 /** The fence configs that the topic lacks. */
-export function missingConfigs(image: MetadataImage, topic: string): Map<string, string> {
+export function missingConfigs(
+  image: MetadataImage,
+  topic: string,
+  wanted: ReadonlyMap<string, string> = fenceConfigs,
+): Map<string, string> {
   const overrides = configOverrides(image, { type: ConfigResourceType.TOPIC, name: topic })
-  return new Map([...fenceConfigs].filter(([key, value]) => overrides.get(key) !== value))
+  return new Map([...wanted].filter(([key, value]) => overrides.get(key) !== value))
 }
 
 /** The fence ACLs that the topic lacks, in creation order. */

@@ -8,6 +8,7 @@ import { abortable } from '../../core/abort.ts'
 import { type Clock, sharedSleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { AclPermission } from '../../metadata/acl.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import type { TopicImage } from '../../metadata/metadata-image.ts'
@@ -22,6 +23,8 @@ export interface HandOverPropagationOptions {
 }
 
 type BrokerStatus = 'applied' | 'behind' | { readonly error: string }
+/** The brokers to wait for. They can change during the wait. */
+type BrokersOf = (topic: TopicImage) => readonly number[]
 
 const WAIT_MS = 10_000
 const POLL_MS = 25
@@ -41,15 +44,9 @@ export class HandOverPropagation {
    * brokers that lag, and brokers that do not respond, must not block a failover, and become warnings.
    */
   async wait(topicId: Uuid): Promise<string[]> {
-    const { controller, clock } = this.#options
-    const topic = controller.image.topics.get(topicId)
+    const topic = this.#options.controller.image.topics.get(topicId)
     if (!topic) return []
-    const deadline = new AbortController()
-    const timer = clock.after(WAIT_MS, () => deadline.abort(new Error(`no response within ${WAIT_MS} ms`)))
-    const statuses = await Promise.all(
-      this.#brokers(topic).map(async id => ({ id, status: await this.#follow(id, topic, deadline.signal) })),
-    )
-    timer.cancel()
+    const statuses = await this.#statuses(topic, current => this.#brokers(current))
     const leaders = this.#leaders(topicId)
     const blocking = statuses.filter(({ id, status }) => status === 'behind' && leaders.has(id))
     if (blocking.length > 0) throw new Error(behindText(blocking.map(({ id }) => id).join(', ')))
@@ -60,26 +57,47 @@ export class HandOverPropagation {
     })
   }
 
+  /** Waits for the brokers that are about to lead. It never rejects, because `wait` follows and reports them. */
+  async waitFor(topic: TopicImage, leaders: readonly number[]): Promise<void> {
+    await this.#statuses(topic, () => this.#activeBrokers().filter(id => leaders.includes(id)))
+  }
+
+  async #statuses(topic: TopicImage, brokersOf: BrokersOf): Promise<{ id: number; status: BrokerStatus }[]> {
+    const deadline = new AbortController()
+    const timer = this.#options.clock.after(WAIT_MS, () =>
+      deadline.abort(new Error(`no response within ${WAIT_MS} ms`)),
+    )
+    const of = { topic, brokersOf, deadline: deadline.signal }
+    const statuses = await Promise.all(brokersOf(topic).map(async id => ({ id, status: await this.#follow(id, of) })))
+    timer.cancel()
+    return statuses
+  }
+
   /** Only leaders check the size of a batch. Any broker may check ACLs, for example as a transaction coordinator. */
   #brokers(topic: TopicImage): number[] {
-    const { controller, security } = this.#options
     const leaders = this.#leaders(topic.id)
-    const active = javaBrokers(controller.image).filter(isActiveBroker)
-    return active.map(({ id }) => id).filter(id => security !== undefined || leaders.has(id))
+    return this.#activeBrokers().filter(id => this.#options.security !== undefined || leaders.has(id))
+  }
+
+  #activeBrokers(): number[] {
+    return javaBrokers(this.#options.controller.image).flatMap(broker => (isActiveBroker(broker) ? broker.id : []))
   }
 
   #leaders(topicId: Uuid): Set<number> {
     return new Set(this.#options.controller.image.topics.get(topicId)?.partitions.map(({ leader }) => leader))
   }
 
-  async #follow(broker: number, topic: TopicImage, deadline: AbortSignal): Promise<BrokerStatus> {
+  async #follow(
+    broker: number,
+    { topic, brokersOf, deadline }: { topic: TopicImage; brokersOf: BrokersOf; deadline: AbortSignal },
+  ): Promise<BrokerStatus> {
     let isBehind = false
     try {
       while (await abortable(this.#hasFence(broker, topic.name), deadline)) {
         isBehind = true
         await this.#poll()
         const current = this.#options.controller.image.topics.get(topic.id)
-        if (!current || !this.#brokers(current).includes(broker)) break
+        if (!current || !brokersOf(current).includes(broker)) break
       }
       return 'applied'
     } catch (error) {
@@ -100,7 +118,7 @@ export class HandOverPropagation {
     }
     if (!security || !(await client.deniesWrites(broker, topic))) return false
     // An operator may have created the same ACL since.
-    return missingAcls(controller.image, topic, security).length > 0
+    return missingAcls(controller.image, topic, security).some(acl => acl.permissionType === AclPermission.DENY)
   }
 }
 

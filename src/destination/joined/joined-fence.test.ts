@@ -29,6 +29,7 @@ function fixture({ security, minInSync = 2 }: { security?: ClusterSecurity; minI
   /** What a broker still reports of the fence, or how its requests fail. */
   const stale = new Map<number, 'config' | 'acl' | 'topic' | 'silent' | 'down'>()
   const fence = new JoinedFence({
+    kindOf: () => 'standard',
     brokerId: 1001,
     controller: cluster.controller,
     client: {

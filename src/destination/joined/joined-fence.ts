@@ -6,6 +6,9 @@ import type { Uuid } from '../../core/uuid.ts'
 import type {
   ExternalFence,
   FenceAdmin,
+  FenceChange,
+  FenceKind,
+  ForwardingFence,
   HandOverCompletion,
   HandOverPreview,
   LeadershipTransfer,
@@ -33,10 +36,13 @@ import {
   denyWrite,
   fenceAclsOf,
   fenceConfigs,
+  forwardingConfigs,
   missingAcls,
   missingConfigs,
   obsoleteAllows,
+  overriddenKeys,
 } from './fence-values.ts'
+import { forwardingRisks } from './forwarding-risks.ts'
 import { isTakenAway } from './hand-over-plan.ts'
 import { HandOverPropagation, type HandOverPropagationOptions } from './hand-over-propagation.ts'
 import { TopicHandOver, type TopicHandOverOptions } from './topic-hand-over.ts'
@@ -49,6 +55,8 @@ export interface JoinedFenceOptions extends TopicHandOverOptions {
     HandOverPropagationOptions['client']
   /** Undefined if the cluster has no authorizer. */
   readonly security: ClusterSecurity | undefined
+  /** The kind of the topic's fence, according to the link state. */
+  readonly kindOf: (topicId: Uuid) => FenceKind
 }
 
 type Listener = (topicIds: readonly Uuid[]) => void
@@ -56,6 +64,10 @@ type Listener = (topicIds: readonly Uuid[]) => void
 export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfer, ImageSubscriber {
   readonly name = 'write fence'
   readonly overriddenConfigs: ReadonlySet<string> = new Set(fenceConfigs.keys())
+  readonly forwarding: ForwardingFence = {
+    overriddenConfigs: new Set(forwardingConfigs.keys()),
+    risks: () => forwardingRisks(this.#options.controller.image),
+  }
   readonly #options: JoinedFenceOptions
   readonly #handOver: TopicHandOver
   readonly #takeover: TopicTakeover
@@ -91,18 +103,38 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   }
 
   async restore(topicId: Uuid): Promise<readonly string[]> {
-    const { controller, security } = this.#options
+    const { controller, security, kindOf } = this.#options
     const topic = controller.image.topics.get(topicId)
     if (!topic) return []
-    const configs = missingConfigs(controller.image, topic.name)
-    const acls = missingAcls(controller.image, topic.name, security)
+    const kind = kindOf(topicId)
+    const wanted = kind === 'forwarding' ? new Map([...fenceConfigs, ...forwardingConfigs]) : fenceConfigs
+    const configs = missingConfigs(controller.image, topic.name, wanted)
+    const acls = kind === 'standard' ? missingAcls(controller.image, topic.name, security) : []
     if (configs.size > 0) await this.#setConfigs(topic.name, configs)
     await this.#createAcls(acls)
     return [...configs.keys(), ...acls.map(textOf)]
   }
 
+  /** Adds the new fence before it removes the old one. Brokers apply both in the order of the metadata log. */
+  async change({ topicId, kind, configs, keepsAllow }: FenceChange): Promise<void> {
+    const { controller, security } = this.#options
+    const topic = controller.image.topics.get(topicId)?.name
+    if (topic === undefined) return
+    if (kind === 'forwarding') {
+      await this.#replaceConfigs(topic, forwardingConfigs.keys(), forwardingConfigs)
+      await this.#deleteAcls(topic, keepsAllow)
+    } else {
+      await this.#createAcls(missingAcls(controller.image, topic, security))
+      await this.#replaceConfigs(topic, forwardingConfigs.keys(), configs)
+    }
+  }
+
   obsoleteAllows(): readonly AclEntry[] {
-    return obsoleteAllows(this.#options.controller.image, this.#options.security)
+    const { controller, security, kindOf } = this.#options
+    return obsoleteAllows(controller.image, security).filter(({ resourceName }) => {
+      const topicId = controller.image.topicIds.get(resourceName)
+      return topicId === undefined || kindOf(topicId) !== 'forwarding'
+    })
   }
 
   stage(topicId: Uuid): Promise<string | undefined> {
@@ -166,9 +198,16 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
 
   /**
    * Removes the fence once no Lockstep node is a replica, and before adding the out-of-sync brokers, which may be down.
+   * A forwarding fence is removed before the reassignment, because producers follow the leadership at once and would
+   * not retry its error. The brokers have the whole log by then, so one that leads early may accept writes.
    */
   async handOver(request: HandOverCompletion): Promise<readonly string[]> {
-    const warnings = await this.#handOver.handOver(request)
+    const unfence = async (mirror: TopicImage, leaders: readonly number[]): Promise<void> => {
+      await this.#takeOff(mirror, request)
+      await this.#propagation.waitFor(mirror, leaders)
+    }
+    const forwards = this.#options.kindOf(request.topicId) === 'forwarding'
+    const warnings = await this.#handOver.handOver(request, forwards ? unfence : undefined)
     const topic = this.#options.controller.image.topics.get(request.topicId)
     if (!topic) return warnings
     await this.#takeOff(topic, request)
@@ -177,18 +216,22 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   }
 
   async #takeOff(topic: TopicImage, { configs: meant, keepsAllow }: HandOverCompletion): Promise<void> {
-    const overrides = configOverrides(this.#options.controller.image, {
-      type: ConfigResourceType.TOPIC,
-      name: topic.name,
-    })
+    const kind = this.#options.kindOf(topic.id)
+    await this.#replaceConfigs(topic.name, overriddenKeys(kind), meant)
+    // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
+    if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keepsAllow)
+  }
+
+  /** Sets the overrides of `keys` to `values`, and deletes those that have no value. */
+  async #replaceConfigs(topic: string, keys: Iterable<string>, values: ReadonlyMap<string, string>): Promise<void> {
+    const overrides = configOverrides(this.#options.controller.image, { type: ConfigResourceType.TOPIC, name: topic })
     const changes = new Map(
-      [...fenceConfigs.keys()].flatMap(key => {
-        const value = meant.get(key)
+      [...keys].flatMap(key => {
+        const value = values.get(key)
         return overrides.get(key) === value ? [] : [[key, value ?? null]]
       }),
     )
-    if (changes.size > 0) await this.#setConfigs(topic.name, changes)
-    await this.#deleteAcls(topic.name, keepsAllow)
+    if (changes.size > 0) await this.#setConfigs(topic, changes)
   }
 
   /**

@@ -84,8 +84,14 @@ export class TopicHandOver {
     return { blockers, warnings: [...unreachable, ...unwritable, ...missingWarnings(standings)] }
   }
 
-  /** Resolves to warnings for the operator, once Kafka brokers lead all partitions in new leader epochs. */
-  async handOver(request: HandOverCompletion): Promise<readonly string[]> {
+  /**
+   * Resolves to warnings for the operator, once Kafka brokers lead all partitions in new leader epochs. `unfence` runs
+   * when the brokers have the whole log, before those that it is given begin to lead.
+   */
+  async handOver(
+    request: HandOverCompletion,
+    unfence?: (topic: TopicImage, leaders: readonly number[]) => Promise<void>,
+  ): Promise<readonly string[]> {
     const { topicId, action, plan: text, endOffsets } = request
     const topic = this.#topic(topicId)
     if (!topic) return []
@@ -100,6 +106,10 @@ export class TopicHandOver {
       if (blocker !== undefined) throw new Error(`partition ${standing.partition}: ${blocker}`)
     }
     const remaining = await this.#cancelCopies(this.#topic(topicId) ?? topic, ours)
+    await unfence?.(
+      topic,
+      remaining.flatMap(({ inSync }) => inSync.slice(0, 1)),
+    )
     const cordoned = await this.#moveToBrokers(topic, remaining, action)
     const standings = this.#standings(this.#topic(topicId) ?? topic, plan)
     const pending = standings.filter(({ isOurs }) => isOurs)
@@ -109,7 +119,9 @@ export class TopicHandOver {
     const unsettled = mirrored.filter(
       ({ partition, inSync }) => inSync.length < minIsr || request.withOpenTransactions?.has(partition),
     )
-    const problems = await Promise.all(unsettled.map(standing => this.#commitTail(topic, standing)))
+    const problems = await Promise.all(
+      unsettled.map(standing => this.#commitTail(topic, standing, unfence && endOffsets[standing.partition])),
+    )
     const unwritable = cordoned.length === 0 ? minIsrWarnings(topic, standings, minIsr) : []
     return [...unwritable, ...missingWarnings(ours), ...cordoned, ...problems.flat().slice(0, PROBLEMS_MAX)]
   }
@@ -169,19 +181,24 @@ export class TopicHandOver {
   /**
    * Kafka caps `min.insync.replicas` at the number of replicas. Until `grow` adds the missing brokers again, the leader
    * therefore accepts ABORT markers and advances its high watermark over all mirrored records. Resolves to warnings.
+   * `clientsFrom` is the offset from which the log belongs to clients, if the fence was removed before the reassignment.
    */
-  async #commitTail({ name: topic }: TopicImage, { partition, leader }: PartitionStanding): Promise<string[]> {
+  async #commitTail(
+    { name: topic }: TopicImage,
+    { partition, leader }: PartitionStanding,
+    clientsFrom: number | undefined,
+  ): Promise<string[]> {
     const { clock, client } = this.#options
     // An earlier attempt has removed the fence, so open transactions belong to clients.
-    if (this.#override(topic, FENCE_KEY) !== fenceConfigs.get(FENCE_KEY)) return []
+    if (clientsFrom === undefined && this.#override(topic, FENCE_KEY) !== fenceConfigs.get(FENCE_KEY)) return []
     const deadline = clock.monotonicMs() + REPLICATED_MS
     let problem = 'the high watermark is below the log end'
     for (; clock.monotonicMs() < deadline; await this.#poll()) {
       try {
         for (const producer of await client.producerStates(leader, topic, partition))
-          if (producer.transactionStart !== undefined)
+          if (producer.transactionStart !== undefined && producer.transactionStart < (clientsFrom ?? Infinity))
             await client.abortTransaction(leader, { topic, partition, producer })
-        const end = await client.logEnd(leader, topic, partition)
+        const end = clientsFrom ?? (await client.logEnd(leader, topic, partition))
         if ((await client.highWatermark(leader, topic, partition)) >= end) return []
       } catch (error) {
         problem = messageOf(error)

@@ -19,6 +19,7 @@ function fixture(partitions: readonly (readonly number[])[] = [[1, 2]]) {
   const clock = new ManualClock()
   const reported = { fence: '78', end: 10, highWatermark: 10, requested: [] as string[] }
   const fence = new JoinedFence({
+    kindOf: () => 'standard',
     brokerId: 1001,
     controller: cluster.controller,
     client: {

@@ -19,6 +19,15 @@ export interface AclFilter {
 export const isAclSelected = (filters: readonly AclFilter[], acl: AclBinding): boolean =>
   filters.some(filter => matches(filter, acl))
 
+/** True if the filters can select an entry that allows WRITE on a topic. */
+export const selectsWriteGrants = (filters: readonly AclFilter[]): boolean =>
+  filters.some(
+    ({ resourceType, operation, permissionType }) =>
+      (resourceType === ANY || aclResourceTypes[resourceType] === 'TOPIC') &&
+      (operation === ANY || ['WRITE', 'ALL'].includes(aclOperations[operation] ?? '')) &&
+      aclPermissionTypes[permissionType] !== 'DENY',
+  )
+
 function matches(filter: AclFilter, acl: AclBinding): boolean {
   const isEither = (wanted: number, found: number) => wanted === ANY || wanted === found
   const isSame = (wanted: string | undefined, found: string) => wanted === undefined || wanted === found

@@ -26,7 +26,12 @@ type FencePorts = ExternalFence &
   Pick<DestinationAdapter['handOver'], 'preview' | 'plan' | 'complete'> &
   Pick<Takeover, 'takeOver'>
 
+const FORWARDING_KEY = 'compression.type'
+
 export class FakeFence {
+  /** The topics that have the fence of a link that forwards. */
+  readonly forwarding = new Set<Uuid>()
+  forwardingRisks: readonly string[] = []
   /** What is in the way of a release, by partition. */
   readonly blockers = new Map<number, string>()
   /** Partitions that somebody else made ordinary ones, as `topicId/partition`. */
@@ -90,6 +95,13 @@ export class FakeFence {
           return changed.map(([key]) => key)
         })
       },
+      forwarding: { overriddenConfigs: new Set([FORWARDING_KEY]), risks: () => this.forwardingRisks },
+      change: ({ topicId, kind, configs }) =>
+        process.effect('change fence', () => {
+          this.#compress(topicId, kind === 'forwarding' ? 'gzip' : configs.get(FORWARDING_KEY))
+          if (kind === 'forwarding') this.forwarding.add(topicId)
+          else this.forwarding.delete(topicId)
+        }),
       obsoleteAllows: () => this.obsoleteAllows,
       forget: async () => {},
       stage: topicId =>
@@ -120,6 +132,7 @@ export class FakeFence {
         process.effect('hand over', () => {
           if (keepsAllow) this.keptAllows.add(topicId)
           this.taken.delete(topicId)
+          if (this.forwarding.delete(topicId)) this.#compress(topicId, undefined)
           const topic = this.#topics.get(topicId)
           if (topic && this.#overridden.size > 0)
             topic.configs = new Map([...[...topic.configs].filter(([key]) => !this.#overridden.has(key)), ...configs])
@@ -127,6 +140,13 @@ export class FakeFence {
           return this.warnings
         }),
     }
+  }
+
+  #compress(topicId: Uuid, value: string | undefined): void {
+    const topic = this.#topics.get(topicId)
+    if (!topic) return
+    const others = [...topic.configs].filter(([key]) => key !== FORWARDING_KEY)
+    topic.configs = new Map(value === undefined ? others : [...others, [FORWARDING_KEY, value]])
   }
 
   #close(topicId: Uuid): void {

@@ -4,6 +4,7 @@
  */
 import type { Uuid } from '../../core/uuid.ts'
 import { isBeingRepaired } from '../mirror/partition/foreign-records.ts'
+import type { FenceKind } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import { isBecomingMirror, isFenced } from '../state/fenced-mirror.ts'
 import { FenceKeeper } from './fence-keeper.ts'
@@ -64,6 +65,11 @@ export class MirrorFences extends FenceKeeper {
    */
   trueConfigs(topicId: Uuid): ReadonlyMap<string, string | null> | undefined {
     return this.#context.topicConfigs.intendedOf(topicId)
+  }
+
+  /** The kind of fence that the topic has, or had when its handover began. */
+  kindOf(topicId: Uuid): FenceKind {
+    return [...this.#context.desired.mirrorsOfTopic(topicId)].find(({ fence }) => fence)?.fence ?? 'standard'
   }
 
   /** Writes the mirror's record again. When this node replays that write, it has replayed all earlier ones. */

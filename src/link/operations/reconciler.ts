@@ -12,6 +12,7 @@ import { mirrorQueue } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { finishGivingBack } from '../tasks/reversal/return-source.ts'
 import { finishLinkDeletion } from './links/delete-link.ts'
+import { changeFence, wantedFence } from './mirrors/change-fence.ts'
 import { finishMirrorCreation } from './mirrors/create-mirror.ts'
 import { continueStop } from './mirrors/failover-mirror.ts'
 import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
@@ -116,6 +117,12 @@ export class Reconciler {
     const unfinished = desired.mirrors().filter(record => record.stopping || isRestoring(record) || isReturning(record))
     for (const [linkId, records] of Map.groupBy(unfinished, record => record.linkId))
       if (desired.problemOf(linkId) === undefined) this.#continueMirrors(records)
+    for (const record of desired.mirrors().filter(mirror => wantedFence(this.#context, mirror))) {
+      const queue = mirrorQueue(record)
+      this.#continue(`fence of ${queue}`, () =>
+        this.#context.operations.run(queue, () => changeFence(this.#context, record)),
+      )
+    }
     for (const { linkId, deletingSinceMs } of desired.links()) {
       if (deletingSinceMs === undefined || desired.problemOf(linkId) !== undefined) continue
       this.#continue(`deletion of ${linkQueue(linkId)}`, () => finishLinkDeletion(this.#context, linkId))

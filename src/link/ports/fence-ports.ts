@@ -4,6 +4,28 @@ import type { AclBinding } from './acl-ports.ts'
 import type { AbortedTransactions } from './transaction-ports.ts'
 
 /**
+ * `forwarding` is the fence of a link that forwards produce requests. It has no ACLs, and overrides more configs. A
+ * fence that is `changing` between the two may have any part of both.
+ */
+export type FenceKind = 'standard' | 'changing' | 'forwarding'
+
+export interface ForwardingFence {
+  /** The topic configs that it overrides in addition to those of the standard fence. */
+  readonly overriddenConfigs: ReadonlySet<string>
+  /** Why forwarded producers could get errors that they do not retry, each with its remedy. */
+  risks(): readonly string[]
+}
+
+export interface FenceChange {
+  readonly topicId: Uuid
+  readonly kind: Exclude<FenceKind, 'changing'>
+  /** The intended overrides, which replace those of the forwarding fence. */
+  readonly configs: ReadonlyMap<string, string>
+  /** The fence's ALLOW is also a synced ACL, and must stay. */
+  readonly keepsAllow: boolean
+}
+
+/**
  * Configs or ACLs that keep clients out of mirrors, because brokers do not consult the engine's write gate. An operator
  * can change them, so the engine restores them. They outlive the mirror's record, so a topic needs a release to be
  * writable.
@@ -22,6 +44,8 @@ export interface ExternalFence {
   obsoleteAllows(): readonly AclBinding[]
   /** The principals that have a DENY WRITE only for the fence. Absent if the fence names no principal. */
   deniedWriters?(topic: string): readonly string[]
+  /** Present if a link that forwards needs another fence. `FenceAdmin.change` is then present too. */
+  readonly forwarding?: ForwardingFence | undefined
 }
 
 export interface FenceAdmin {
@@ -29,6 +53,8 @@ export interface FenceAdmin {
   restore(topicId: Uuid): Promise<readonly string[]>
   /** Sets the overrides that depend on the intended values of `overriddenConfigs`, if the fence has any. */
   follow?(topicId: Uuid, intended: ReadonlyMap<string, string>): Promise<void>
+  /** Replaces the topic's fence, which stays effective throughout. Any process may repeat the call. */
+  change?(request: FenceChange): Promise<void>
   /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. */
   forget(topic: string): Promise<void>
 }

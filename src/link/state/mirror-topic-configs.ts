@@ -39,10 +39,16 @@ export class MirrorTopicConfigs {
     return this.#destination.fence?.overriddenConfigs ?? NO_KEYS
   }
 
+  /** The configs that the topic's fence overrides, which depend on its kind. */
+  #overriddenOf(topicId: Uuid): ReadonlySet<string> {
+    const more = this.#destination.fence?.forwarding?.overriddenConfigs
+    return more && this.#fenced(topicId)?.fence ? new Set([...this.#overridden, ...more]) : this.#overridden
+  }
+
   /** Like `Destination.topicConfig`, but returns the intended value of a config that the fence overrides. */
   of(topicId: Uuid, key: string): DestinationTopicConfig | undefined {
     const shown = this.#destination.topicConfig(topicId, key)
-    const record = this.#overridden.has(key) ? this.#fenced(topicId) : undefined
+    const record = this.#overriddenOf(topicId).has(key) ? this.#fenced(topicId) : undefined
     if (!shown || !record) return shown
     const { inherited } = shown
     const override = record.trueConfigs.get(key)
@@ -55,14 +61,15 @@ export class MirrorTopicConfigs {
    */
   intendedOf(topicId: Uuid): ReadonlyMap<string, string | null> | undefined {
     const record = this.#overridden.size > 0 ? this.#fenced(topicId) : undefined
-    return record && new Map([...this.#overridden].map(key => [key, record.trueConfigs.get(key) ?? null]))
+    return record && new Map([...this.#overriddenOf(topicId)].map(key => [key, record.trueConfigs.get(key) ?? null]))
   }
 
   /** Like `DestinationAdmin.alterTopicConfigs`. A config that the fence overrides takes effect at the release. */
   async alter(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void> {
     const record = this.#overridden.size > 0 ? this.#fenced(topicId) : undefined
-    const overridden = [...changes].filter(([key]) => record && this.#overridden.has(key))
-    const own = new Map([...changes].filter(([key]) => !record || !this.#overridden.has(key)))
+    const keys = this.#overriddenOf(topicId)
+    const overridden = [...changes].filter(([key]) => record && keys.has(key))
+    const own = new Map([...changes].filter(([key]) => !record || !keys.has(key)))
     if (own.size > 0) await this.#admin().alterTopicConfigs(topicId, own)
     if (record && overridden.length > 0) await this.#changes.update(record, now => withConfigs(now, overridden))
     const inherited = this.#inheritedRetention(key => own.get(key) === null)
@@ -158,10 +165,10 @@ export class MirrorTopicConfigs {
     })
   }
 
-  /** The overrides of an ordinary topic that the fence would replace. */
-  keptOf(topicId: Uuid): ReadonlyMap<string, string> {
+  /** The topic's overrides of these keys, before a fence replaces them. */
+  keptOf(topicId: Uuid, keys: ReadonlySet<string> = this.#overridden): ReadonlyMap<string, string> {
     return new Map(
-      [...this.#overridden].flatMap(key => {
+      [...keys].flatMap(key => {
         const { overridden = false, value = null } = this.#destination.topicConfig(topicId, key) ?? {}
         return overridden && value !== null ? [[key, value] as const] : []
       }),

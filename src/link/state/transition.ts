@@ -97,8 +97,9 @@ export function withHistory(record: MirrorRecord, change: Omit<StateChange, 'sta
 function entered(record: MirrorRecord, state: MirrorTopicState, detail: TransitionDetail): MirrorRecord | undefined {
   if (state === 'none') return undefined
   const { event, reason, timeMs } = detail
+  const { fence: _removed, ...unfenced } = record
   return {
-    ...record,
+    ...(state === 'STOPPED' ? unfenced : record),
     state,
     stateEpoch: record.stateEpoch + 1,
     stateTimeMs: timeMs,

@@ -7,11 +7,12 @@ import { BrokerClient } from '../../client/broker-client.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
+import type { Uuid } from '../../core/uuid.ts'
 import { GroupRequests } from '../../destination/groups/group-requests.ts'
 import { brokersOffsetRetention } from '../../destination/groups/offset-retention.ts'
 import { EpochBump } from '../../destination/joined/epoch-bump.ts'
 import { JoinedDestination } from '../../destination/joined/joined-destination.ts'
-import { JoinedFence } from '../../destination/joined/joined-fence.ts'
+import { JoinedFence, type JoinedFenceOptions } from '../../destination/joined/joined-fence.ts'
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import { MirrorReclaim, type MirrorReclaimOptions } from '../../destination/joined/mirror-reclaim.ts'
 import type { NodeLogs } from '../../destination/joined/other-node-log.ts'
@@ -40,7 +41,8 @@ export interface DestinationParts {
   /** Why this node's metadata may be outdated. */
   readonly staleReason: () => string | undefined
   /** Looked up when it is needed: the engine is made with the destination. */
-  readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch'>
+  readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch'> &
+    Pick<JoinedFenceOptions, 'kindOf'> & { isMirroring(topicId: Uuid): boolean }
 }
 
 /** It and its fence hear of changes from now on. */
@@ -53,8 +55,10 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   // The file of a node that joins says of its authorizer what those of the other brokers say.
   const allowsIfNoAcl = file.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true'
   const security = hasAuthorizer ? { allowsIfNoAcl } : undefined
-  const fence = new JoinedFence({ brokerId, controller, client, replicas, security, clock, logger })
-  const epochBump = new EpochBump({ brokerId, controller, logger })
+  const kindOf = (topicId: Uuid) => fences().kindOf(topicId)
+  const fence = new JoinedFence({ brokerId, controller, client, replicas, security, kindOf, clock, logger })
+  const forwards = (topicId: Uuid) => kindOf(topicId) === 'forwarding' && fences().isMirroring(topicId)
+  const epochBump = new EpochBump({ brokerId, controller, forwards, logger })
   const mirroredIds = (): bigint[] =>
     [...replicas.partitions]
       .filter(({ topicId, topic }) => parts.statusOf(topicId, topic).kind === 'mirror')

@@ -92,6 +92,7 @@ async function startNode(cluster: KafkaCluster, nodeId: number): Promise<Node> {
   const connections = await opened.add(Promise.resolve(new ClusterConnections({ listener: 'PLAINTEXT', open, image })))
   const brokerClient = new BrokerClient(connections)
   const fence = new JoinedFence({
+    kindOf: () => 'standard',
     brokerId: nodeId,
     controller,
     client: brokerClient,

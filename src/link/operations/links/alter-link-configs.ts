@@ -9,6 +9,7 @@ import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
+import { forwardingWarnings } from './forwarding-warnings.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 
@@ -46,7 +47,8 @@ function decided(
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const altered = alterConfigs(new LinkConfigs(link.configs), changes, secrets)
   assertSupported(destination, altered.configs)
-  return { ...altered, warnings: [...altered.warnings, ...checkSchemaChanges(link, altered.configs)] }
+  const more = [...checkSchemaChanges(link, altered.configs), ...forwardingWarnings(destination, altered.configs)]
+  return { ...altered, warnings: [...altered.warnings, ...more] }
 }
 
 const isSame = (a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean =>

@@ -17,6 +17,7 @@ import { checkTunnel } from '../../remote/checks/tunnel-check.ts'
 import { SourceStatus } from '../../remote/status/source-status.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported, canTakeOver, NO_TAKEOVER } from '../../state/abilities.ts'
+import { forwardingWarnings } from './forwarding-warnings.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 
 type Context = Pick<
@@ -47,7 +48,7 @@ export function planLink(context: Context, request: CreateLinkRequest): PlannedL
   if (problem !== undefined) throw linkError('LINK_NAME_INVALID', { link: request.name, problem })
   const { configs, warnings: ofConfigs } = parseLinkConfigs(request.configs, context.secrets)
   assertSupported(context.destination, configs)
-  const warnings = [...ofConfigs]
+  const warnings = [...ofConfigs, ...forwardingWarnings(context.destination, configs)]
   if (configs.must('link.mode') === 'BIDIRECTIONAL' && !canTakeOver(context.destination))
     warnings.push(`Reverse and truncate-and-restore are not available, because ${NO_TAKEOVER}.`)
   const expectedClusterId = expectedId(request, configs)

@@ -85,6 +85,7 @@ const table = message({
       }),
       { versions: '5+' },
     ),
+    fence: string({ tag: 0 }),
   },
 })
 
@@ -125,6 +126,7 @@ export function encodeMirrorRecord(record: MirrorRecord): Buffer {
       trueConfigs: [...record.trueConfigs].map(([key, value]) => ({ key, value })),
       restore: restores(record),
       reversal: reversals(record),
+      fence: record.fence ?? '',
     },
     mirrorRecordVersion,
   )
@@ -174,7 +176,14 @@ export function decodeMirrorRecord(
     })),
     together: value.together,
     trueConfigs: new Map(value.trueConfigs.map(({ key: name, value: text }) => [name, text])),
+    ...fence(value),
   }
+}
+
+function fence({ fence: kind }: Infer<typeof table>): Pick<MirrorRecord, 'fence'> {
+  if (kind === '') return {}
+  if (kind !== 'changing' && kind !== 'forwarding') throw new RangeError(`unknown write fence ${kind}`)
+  return { fence: kind }
 }
 
 /** One or none. */

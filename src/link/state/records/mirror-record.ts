@@ -176,6 +176,8 @@ export interface MirrorRecord {
    * retention, if that equaled the source's and so needed no override.
    */
   readonly trueConfigs: ReadonlyMap<string, string>
+  /** The `FenceKind` of an external write fence. Absent for the standard one, and once the mirror has stopped. */
+  readonly fence?: 'changing' | 'forwarding'
   readonly history: readonly StateChange[]
 }
 

@@ -1,0 +1,127 @@
+/** The fence of a link that forwards: it has no ACLs, and no Kafka broker becomes the leader before it is removed. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { gzipSync } from 'node:zlib'
+import { ManualClock } from '../../core/fakes/manual-clock.ts'
+import { silentLogger } from '../../core/logger.ts'
+import { randomUuid } from '../../core/uuid.ts'
+import type { FenceKind, HandOverCompletion } from '../../link/ports/index.ts'
+import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
+import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
+import { allowAll, denyWrite, fenceConfigs } from './fence-values.ts'
+import { JoinedFence } from './joined-fence.ts'
+
+const topicId = fakeId('orders')
+const END = 10
+
+/** Has the standard fence, until `change` is called. */
+async function fixture() {
+  const cluster = new FakeJoinedCluster([javaBroker(1), javaBroker(2), lockstepBroker(1001), lockstepBroker(1002)])
+  cluster.addTopic('orders', [[1001, 1002, 1, 2]])
+  const state = { kind: 'standard' as FenceKind, replicated: END, isBehind: false, aborted: [] as number[] }
+  const clock = new ManualClock()
+  const fence = new JoinedFence({
+    ...{ brokerId: 1001, controller: cluster.controller, clock, logger: silentLogger },
+    security: { allowsIfNoAcl: true },
+    kindOf: () => state.kind,
+    replicas: { lookup: () => ({ highWatermark: state.replicated }) as never },
+    client: {
+      highWatermark: async () => state.replicated,
+      logEnd: async () => state.replicated,
+      topicConfig: async (_broker, _topic, key) => (key === 'max.message.bytes' && state.isBehind ? '78' : '2'),
+      deniesWrites: async () => cluster.acls.some(({ permissionType }) => permissionType === 2),
+      producerStates: async () => [END - 1, END].map(transactionStart => ({ transactionStart }) as never),
+      abortTransaction: async (_leader, { producer }) => void state.aborted.push(producer.transactionStart ?? -1),
+    },
+  })
+  await fence.restore(topicId)
+  const commandsOf = async (work: () => Promise<unknown>): Promise<string[]> => {
+    cluster.commands.length = 0
+    await work()
+    return [...cluster.commands]
+  }
+  const change = (kind: 'standard' | 'forwarding', keepsAllow = false) =>
+    commandsOf(async () => {
+      state.kind = 'changing'
+      await fence.change({ topicId, kind, configs: new Map([['compression.type', 'zstd']]), keepsAllow })
+      state.kind = kind
+    })
+  const plan = fence.plan(topicId)
+  const handOver = (more: Partial<HandOverCompletion> = {}) =>
+    fence.handOver({ topicId, action: 'promote', plan, endOffsets: [END], configs: new Map(), ...more })
+  const leader = () => cluster.topics.get('orders')?.[0]?.leader
+  const isFenced = () => Object.keys(cluster.configs.get('orders') ?? {}).length > 0
+  return { cluster, state, clock, fence, commandsOf, change, handOver, leader, isFenced }
+}
+
+test('with gzip, the smallest record exceeds the size limit', () => {
+  const batchHeaderBytes = 61
+  const emptyRecord = Buffer.from([12, 0, 0, 0, 1, 1, 0])
+  ok(batchHeaderBytes + gzipSync(emptyRecord).length > Number(fenceConfigs.get('max.message.bytes')))
+})
+
+test('each fence is complete before the other is removed', async () => {
+  const { change } = await fixture()
+  deepEqual(await change('forwarding'), ['set compression.type gzip', 'delete DENY', 'delete ALLOW'])
+  deepEqual(await change('forwarding'), [])
+  deepEqual(await change('standard'), ['create ALLOW', 'create DENY', 'set compression.type zstd'])
+  deepEqual(await change('forwarding', true), ['set compression.type gzip', 'delete DENY'])
+})
+
+test("its configs are restored, and an operator's ACLs outlast it", async () => {
+  const { cluster, fence, change, commandsOf, handOver } = await fixture()
+  await change('forwarding')
+  cluster.configs.set('orders', { ...cluster.configs.get('orders'), 'compression.type': 'lz4' })
+  deepEqual(await commandsOf(() => fence.restore(topicId)), ['set compression.type gzip'])
+  const ofOperator = [denyWrite('orders'), allowAll('orders'), { ...denyWrite('orders'), principal: 'User:eve' }]
+  cluster.acls = ofOperator.map(acl => ({ ...acl, id: randomUuid() }))
+  deepEqual(fence.obsoleteAllows(), [])
+  deepEqual(await handOver(), [])
+  equal(cluster.acls.length, 3)
+})
+
+test('a broker becomes the leader only after it has applied the removal of the fence', async () => {
+  const { state, clock, change, handOver, leader, isFenced } = await fixture()
+  await change('forwarding')
+  Object.assign(state, { replicated: END - 1, isBehind: true })
+  const done = handOver()
+  await clock.advance(500)
+  deepEqual([leader(), isFenced()], [1001, true], 'the fence stays until the brokers have the whole log')
+  state.replicated = END
+  await clock.advance(500)
+  deepEqual([leader(), isFenced()], [1001, false])
+  state.isBehind = false
+  await clock.advance(500)
+  deepEqual([await done, leader()], [[], 1])
+})
+
+test('wherever the coordinator fails, no broker leads behind the fence, and the handover can be repeated', async () => {
+  for (const side of ['before', 'after'] as const)
+    for (const after of [0, 1]) {
+      const { cluster, change, handOver, leader, isFenced } = await fixture()
+      await change('forwarding')
+      cluster.failure = { after, side }
+      await rejects(handOver())
+      ok(leader() === 1001 || !isFenced())
+      await handOver()
+      deepEqual([leader(), isFenced()], [1, false])
+    }
+})
+
+test("a failover aborts the source's open transactions, but none that a client has begun since", async () => {
+  const { state, change, handOver } = await fixture()
+  await change('forwarding')
+  await handOver({ action: 'failover', withOpenTransactions: new Set([0]) })
+  deepEqual(state.aborted, [END - 1])
+})
+
+test('a missing standby and a missing listener are risks', async () => {
+  const { cluster, fence } = await fixture()
+  deepEqual(fence.forwarding.risks(), [])
+  cluster.brokers.delete(1002)
+  match(fence.forwarding.risks().join(), /no standby node/)
+  const broker = javaBroker(1)
+  const external = { name: 'EXTERNAL', host: 'broker', port: 9094, securityProtocol: 0 }
+  cluster.brokers.set(1, { ...broker, listeners: new Map([...broker.listeners, [external.name, external]]) })
+  match(fence.forwarding.risks().join(), /Node 1001 lacks the listener EXTERNAL /)
+})

@@ -1,0 +1,24 @@
+/** Finds what keeps the producers of a link that forwards from running through the failure of a node. Pure. */
+import { javaBrokers, lockstepNodes } from '../../metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { usableLockstepNodes } from '../../metadata/placement/usable-brokers.ts'
+
+export function forwardingRisks(image: MetadataImage): string[] {
+  const risks: string[] = []
+  if (usableLockstepNodes(image).length < 2)
+    risks.push(
+      'Produce forwarding has no standby node. While the only Lockstep node is down or restarts, a Kafka broker ' +
+        'leads the mirrors and rejects records with MESSAGE_TOO_LARGE, which producers do not retry. ' +
+        'Start a second node before you move producers.',
+    )
+  const ofBrokers = new Set(javaBrokers(image).flatMap(({ listeners }) => [...listeners.keys()]))
+  for (const { brokerId } of lockstepNodes(image)) {
+    const missing = [...ofBrokers].filter(name => !image.brokers.get(brokerId)?.listeners.has(name))
+    if (missing.length > 0)
+      risks.push(
+        `Node ${brokerId} lacks the listener ${missing.join(', ')} of the Kafka brokers, so producers that use it ` +
+          "cannot reach the mirrors that this node leads. Add it to the node's listeners.",
+      )
+  }
+  return risks
+}
