@@ -28,7 +28,7 @@ import {
 } from './site.ts'
 
 /** The tables in docs/joining.md and docs/sources.md. */
-const PERMISSIONS = [
+export const PERMISSIONS = [
   ...allow('lockstep', CLUSTER, 'CLUSTER_ACTION', 'ALTER', 'DESCRIBE', 'ALTER_CONFIGS', 'DESCRIBE_CONFIGS'),
   ...allow('lockstep', ['TOPIC', '*'], 'CREATE', 'ALTER', 'ALTER_CONFIGS', 'DESCRIBE', 'DESCRIBE_CONFIGS', 'READ'),
   ...allow('lockstep', ['TOPIC', '*'], 'DELETE'),
