@@ -10,6 +10,7 @@ import {
   type MirrorLogState,
   type OpenTransaction,
 } from '../link/ports/index.ts'
+import { adoptionOffsets, producersToAdopt } from '../log/adopt-producers.ts'
 import { hasProducerState } from '../protocol/batches/reset-marker.ts'
 import { isAppendConflict } from '../replica/log-failure.ts'
 import { type MirrorContext, MirrorWriter } from '../replica/mirror-writer.ts'
@@ -105,6 +106,15 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
 
   resetProducers(producerIds: readonly bigint[]): Promise<void> {
     return this.#withDiskSlot(() => conflicts(this.#current().mirror.resetProducers(producerIds)))
+  }
+
+  adoptionOffsets(): number {
+    const { topicId, log } = this.#current().partition
+    return adoptionOffsets(producersToAdopt(topicId, log.producers()))
+  }
+
+  adoptProducers(): Promise<void> {
+    return this.#withDiskSlot(() => conflicts(this.#current().mirror.adoptProducers()))
   }
 
   lastBatch(): Promise<{ baseOffset: number; lastOffset: number; crc: number } | undefined> {

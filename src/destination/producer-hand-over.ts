@@ -2,7 +2,7 @@
  * The handover of a destination that keeps the source's producer ids. Both clusters issue ids from 0, so a broker would
  * take a local producer for the source's producer with the same id: it would drop its records as duplicates, or fence
  * it. Future ids therefore move above the mirrored ones, and Kafka replicas get a reset marker for each id that can
- * collide.
+ * collide. Producers that the mirror has forwarded are this cluster's own, and keep their state.
  */
 
 import { mapAll } from '../core/bounded-work.ts'
@@ -15,6 +15,7 @@ import {
   type HandOverPreviews,
   type HandOverRequest,
 } from '../link/ports/index.ts'
+import { isForwardedBy, localProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import type { KafkaLog, LockstepLog } from './producer-logs.ts'
 
 export interface ProducerHandOverOptions {
@@ -51,7 +52,7 @@ export function producerHandOver(cluster: ProducerHandOverOptions): HandOver & H
       (await cluster.brokers?.preview(topicId, action)) ?? { blockers: new Map(), warnings: [] },
     async previewLogs(topicId, partitions) {
       const logs = await openLogs(cluster, { topicId, partitions })
-      const warnings = unprotectedProducers(cluster, logs).map(
+      const warnings = risksOfLeaders(cluster, topicId, logs).map(
         risk => `this node must first take over the leadership of the topic. If that fails, ${risk}`,
       )
       return { logs: logs.map(opened => finalLog(cluster, opened)), warnings }
@@ -76,15 +77,19 @@ async function prepare(cluster: ProducerHandOverOptions, request: HandOverReques
   // Once the barrier is raised, the set of ids that can collide no longer grows.
   await phase.begin('raise producer ids')
   await phase.once(raiseProducerIds, { cluster, assertCoordinator }, logs)
-  const warnings = unprotectedProducers(cluster, logs).map(
-    risk => `this node could not take over the leadership, so ${risk}`,
-  )
+  const unprotected = unprotectedProducers(cluster, logs)
 
   await phase.begin('abort open transactions')
   await mapAll(logs, ({ log }) => log.abortOpenTransactions())
   await phase.barrier()
   await mapAll(logs, opened => resetProducers(cluster, topicId, opened))
+  await mapAll(logs, async ({ log }) => {
+    if (log.ledBy === 'node' && log.adoptionOffsets() > 0) await log.adoptProducers()
+  })
   await makeDurable(logs, request)
+  const warnings = [...unprotected, ...unadoptedProducers(topicId, logs)].map(
+    risk => `this node could not take over the leadership, so ${risk}`,
+  )
   return { endOffsets: new Map(logs.map(({ log, partition }) => [partition, log.state().logEndOffset])), warnings }
 }
 
@@ -97,7 +102,8 @@ const openLogs = (
 function finalLog(cluster: ProducerHandOverOptions, { partition, log }: OpenedLog): FinalLog {
   const overlappingProducerIds = log.producerIds().filter(id => cluster.mayUseProducerId(id))
   const resets = cluster.brokers ? overlappingProducerIds.length : 0
-  return { partition, log, overlappingProducerIds, markers: log.openTransactions().length + resets }
+  const adoptions = log.ledBy === 'node' ? log.adoptionOffsets() : 0
+  return { partition, log, overlappingProducerIds, markers: log.openTransactions().length + resets + adoptions }
 }
 
 /**
@@ -108,7 +114,7 @@ async function takeOverLogs(cluster: ProducerHandOverOptions, request: HandOverR
   const { topic, topicId, startOffsets, logger } = request
   const logs = await openLogs(cluster, request)
   // Clients may be writing to a partition that an operator has reassigned. It must not be fenced again.
-  if (logs.length < startOffsets.length || unprotectedProducers(cluster, logs).length === 0) return logs
+  if (logs.length < startOffsets.length || risksOfLeaders(cluster, topicId, logs).length === 0) return logs
   try {
     request.assertCoordinator()
     await cluster.brokers?.takeOver(topicId)
@@ -170,14 +176,34 @@ async function resetProducers(cluster: ProducerHandOverOptions, topicId: Uuid, o
   if (ids.length > 0) await log.resetProducers(ids)
 }
 
+/** What would go wrong if the partitions kept their present leaders. */
+function risksOfLeaders(cluster: ProducerHandOverOptions, topicId: Uuid, logs: readonly OpenedLog[]): string[] {
+  const unable = logs.filter(({ log }) => log.ledBy === 'kafka' || log.adoptionOffsets() === 0)
+  return [...unprotectedProducers(cluster, logs), ...unadoptedProducers(topicId, unable)]
+}
+
+/** Describes, in at most one text, the producers that these logs know only by their forwarded ids. */
+function unadoptedProducers(topicId: Uuid, logs: readonly OpenedLog[]): string[] {
+  const forwarded = new Set(logs.flatMap(({ log }) => log.producerIds().filter(id => isForwardedBy(topicId, id))))
+  if (forwarded.size === 0) return []
+  return [
+    `the forwarded producers ${listedIds([...forwarded].map(localProducerId))} lose their sequence numbers. ` +
+      'A batch that one of them retries now can be stored twice',
+  ]
+}
+
+function listedIds(ids: readonly bigint[]): string {
+  const more = ids.length > LISTED_IDS_MAX ? ` and ${ids.length - LISTED_IDS_MAX} more` : ''
+  return `${ids.slice(0, LISTED_IDS_MAX).join(', ')}${more}`
+}
+
 /** Describes, in at most one text, the ids that need a marker in partitions whose leader cannot write one. */
 function unprotectedProducers(cluster: ProducerHandOverOptions, logs: readonly OpenedLog[]): string[] {
   const unable = logs.filter(({ log }) => !canReset(log))
   const ids = [...new Set(unable.flatMap(opened => finalLog(cluster, opened).overlappingProducerIds))]
   if (ids.length === 0) return []
-  const more = ids.length > LISTED_IDS_MAX ? ` and ${ids.length - LISTED_IDS_MAX} more` : ''
   return [
-    `the source's producer ids ${ids.slice(0, LISTED_IDS_MAX).join(', ')}${more} are not reset. ` +
+    `the source's producer ids ${listedIds(ids)} are not reset. ` +
       'A producer of this cluster ' +
       'with one of these ids can lose acknowledged records or be fenced. Restart it before it writes to the topic, ' +
       'with a new transactional.id if it has one',

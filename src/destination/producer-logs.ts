@@ -2,7 +2,7 @@
 import type { MirrorLog, NodeLog, OpenTransaction, ReadableLog } from '../link/ports/index.ts'
 
 interface ProducerLog extends ReadableLog {
-  /** The largest producer id in the log, or -1n. */
+  /** The largest producer id in the log that is not a forwarded id, or -1n. */
   producerIdMax(): bigint
   /** The producers for which the leader has state. */
   producerIds(): readonly bigint[]
@@ -22,4 +22,11 @@ export interface LockstepLog extends ProducerLog, NodeLog, Pick<MirrorLog, 'recl
   readonly canResetProducers: boolean
   /** Appends a reset marker for each of these producers, so that all replicas drop its epoch and sequence numbers. */
   resetProducers(producerIds: readonly bigint[]): Promise<void>
+  /** The number of offsets that `adoptProducers` would append. */
+  adoptionOffsets(): number
+  /**
+   * Appends the batches that give each forwarded producer its state under its own id. No repeated step of the handover
+   * undoes or repeats a complete adoption.
+   */
+  adoptProducers(): Promise<void>
 }

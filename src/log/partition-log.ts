@@ -225,8 +225,8 @@ export class PartitionLog {
    * Nobody is fenced, refused or taken for a repetition any more because of what producers appended so far, nor after a
    * restart once this is flushed. No transaction may be open.
    */
-  forgetProducers(): Promise<void> {
-    return this.#writer.append(() => forgetProducers(this.#contents))
+  forgetProducers(kept?: ReadonlySet<bigint>): Promise<void> {
+    return this.#writer.append(() => forgetProducers(this.#contents, kept))
   }
 
   /** Largest producer id in the life of the log, -1n if none. */

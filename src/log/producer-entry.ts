@@ -4,7 +4,7 @@ import type { BatchCursor } from '../protocol/batches/batch-cursor.ts'
 import { at } from '../protocol/batches/batch-layout.ts'
 
 /** Kafka lets an idempotent producer have five batches in flight, so as many may come again. */
-const BATCHES_KEPT = 5
+export const BATCHES_KEPT = 5
 const SEQUENCES = 0x8000_0000
 
 /** One appended batch: enough to recognise it when it comes again. */

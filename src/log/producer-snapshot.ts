@@ -1,27 +1,42 @@
 /** Bytes of Kafka's producer state snapshot (`.snapshot`, version 1); ProducerState encodes and decodes with it. */
 import { crc32c } from '../protocol/batches/crc32c.ts'
-import { ProducerEntry } from './producer-entry.ts'
+import { isForwardedProducerId, localProducerId } from '../protocol/batches/forwarded-producer-id.ts'
+import { type ProducedBatch, ProducerEntry } from './producer-entry.ts'
 
 const HEADER_BYTES = 10
 const ENTRY_BYTES = 46
 /** The CRC covers everything behind itself. */
 const CRC_COVERS_FROM = 6
 
-/** int16 version, uint32 CRC-32C, int32 count, then 46 bytes per producer with its last batch only. */
+/**
+ * Kafka stores one row per producer, with its last batch. A forwarded producer gets a row for each recent batch, under
+ * both of its ids, because it retries all of them after a restart of this node. Other readers keep the last row.
+ */
+function rowsOf(entries: readonly ProducerEntry[]): [ProducerEntry, ProducedBatch | undefined][] {
+  const forwarded = entries.map(({ producerId }) => producerId).filter(isForwardedProducerId)
+  const complete = new Set([...forwarded, ...forwarded.map(localProducerId)])
+  return entries.flatMap(entry => {
+    const earlier = complete.has(entry.producerId) ? entry.batches.slice(0, -1) : []
+    return [...earlier, entry.lastBatch].map((batch): [ProducerEntry, ProducedBatch | undefined] => [entry, batch])
+  })
+}
+
+/** int16 version, uint32 CRC-32C, int32 count, then 46 bytes per row. */
 export function encodeProducerSnapshot(entries: readonly ProducerEntry[]): Buffer {
-  const bytes = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES)
+  const rows = rowsOf(entries)
+  const bytes = Buffer.alloc(HEADER_BYTES + rows.length * ENTRY_BYTES)
   bytes.writeInt16BE(1, 0)
-  bytes.writeInt32BE(entries.length, 6)
-  entries.forEach((entry, index) => {
+  bytes.writeInt32BE(rows.length, 6)
+  rows.forEach(([entry, last], index) => {
     const at = HEADER_BYTES + index * ENTRY_BYTES
-    const last = entry.lastBatch
+    const { timestampHigh, timestampLow } = last && last !== entry.lastBatch ? last : entry
     bytes.writeBigInt64BE(entry.producerId, at)
     bytes.writeInt16BE(entry.producerEpoch, at + 8)
     bytes.writeInt32BE(last?.lastSequence ?? -1, at + 10)
     bytes.writeBigInt64BE(BigInt(last?.lastOffset ?? -1), at + 14)
     bytes.writeInt32BE(last?.offsetDelta ?? 0, at + 22)
-    bytes.writeInt32BE(entry.timestampHigh, at + 26)
-    bytes.writeUInt32BE(entry.timestampLow, at + 30)
+    bytes.writeInt32BE(timestampHigh, at + 26)
+    bytes.writeUInt32BE(timestampLow, at + 30)
     bytes.writeInt32BE(entry.coordinatorEpoch, at + 34)
     bytes.writeBigInt64BE(BigInt(entry.transactionFirstOffset), at + 38)
   })
@@ -35,7 +50,13 @@ export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | undefin
   if (crc32c(bytes.subarray(CRC_COVERS_FROM)) !== bytes.readUInt32BE(2)) return undefined
   const count = bytes.readInt32BE(6)
   if (bytes.length !== HEADER_BYTES + count * ENTRY_BYTES) return undefined
-  return Array.from({ length: count }, (_, index) => decodeEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES))
+  const entries = new Map<bigint, ProducerEntry>()
+  for (let at = HEADER_BYTES; at < bytes.length; at += ENTRY_BYTES) {
+    const entry = decodeEntry(bytes, at)
+    entry.batches.unshift(...(entries.get(entry.producerId)?.batches ?? []))
+    entries.set(entry.producerId, entry)
+  }
+  return [...entries.values()]
 }
 
 function decodeEntry(bytes: Buffer, at: number): ProducerEntry {

@@ -4,6 +4,7 @@ import type { BatchCursor } from '../protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { at } from '../protocol/batches/batch-layout.ts'
 import { decodeControlRecord } from '../protocol/batches/control-batch.ts'
+import { isForwardedProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import { joined, ProducerEntry } from './producer-entry.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
@@ -38,7 +39,7 @@ export class ProducerState {
   /** The producer of the last batch: batches of one producer tend to come together. */
   #recent: { readonly high: number; readonly low: number; readonly entry: ProducerEntry } | undefined
 
-  /** Largest producer id in the life of the log, -1n if none. */
+  /** Largest producer id in the life of the log, -1n if none. Forwarded ids do not count: no cluster issues them. */
   get maxProducerId(): bigint {
     return this.#largest?.producerId ?? -1n
   }
@@ -102,16 +103,16 @@ export class ProducerState {
     this.#completed = this.#completed.filter(transaction => transaction.lastOffset >= logStartOffset)
   }
 
-  /** Forgets everything but the largest producer id. */
-  clear(): void {
+  /** Forgets everything but the largest producer id and the `kept` producers, which must have no open transaction. */
+  clear(kept?: ReadonlySet<bigint>): void {
     if (this.#largest) this.#largest = new ProducerEntry(this.#largest.producerId)
-    this.#entries.clear()
+    for (const producerId of this.#entries.keys()) if (!kept?.has(producerId)) this.#entries.delete(producerId)
     this.#open.clear()
     this.#completed = []
     this.#recent = undefined
   }
 
-  /** The state as a snapshot file; it holds the last batch of each producer only. */
+  /** The state as a snapshot file. */
   encode(): Buffer {
     const largest = this.#largest
     const entries = [...this.#entries.values()]
@@ -152,6 +153,7 @@ export class ProducerState {
   }
 
   #noticeId(entry: ProducerEntry): void {
+    if (isForwardedProducerId(entry.producerId)) return
     if (!this.#largest || entry.producerId >= this.#largest.producerId) this.#largest = entry
   }
 

@@ -3,14 +3,18 @@
  * transactions when the mirror stops.
  */
 import type { Clock } from '../core/clock.ts'
+import { adoptionBatches, producersToAdopt } from '../log/adopt-producers.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
+import { readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { buildEndMarker } from '../protocol/batches/control-batch.ts'
+import { isForwardedBy, localProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker, hasProducerState } from '../protocol/batches/reset-marker.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 
 const MARKERS_PER_APPEND = 1000
+const ADOPTIONS_PER_APPEND = 200
 
 export interface MirrorState {
   readonly logStartOffset: number
@@ -127,7 +131,7 @@ export class MirrorWriter {
 
   /**
    * Appends an ABORT marker for every open transaction, oldest first, and resolves to them when that is durable.
-   * A sole replica also clears its producer state, because local producers can have the same ids as the source's.
+   * A sole replica also clears the state of the source's producers, because local producers can have the same ids.
    * With followers, that takes `resetProducers`.
    */
   async abortOpenTransactions(): Promise<readonly OpenTransaction[]> {
@@ -137,18 +141,20 @@ export class MirrorWriter {
         await this.#appendAbort(transaction)
         aborted.push(transaction)
       }
-      if (this.#partition.assignment.replicas.length === 1) await this.#partition.log.forgetProducers()
+      if (this.#partition.assignment.replicas.length === 1)
+        await this.#partition.log.forgetProducers(await this.#ownProducers())
     })
     await this.flush()
     return aborted
   }
 
-  /** Appends a reset marker for each of these producers that is not reset yet. */
+  /** Appends a reset marker for each of these producers that is neither reset nor adopted yet. */
   async resetProducers(producerIds: readonly bigint[]): Promise<void> {
     await this.#write(async () => {
       const { log, leaderEpoch } = this.#partition
       const pending = new Set(producerIds)
       for (const producer of log.producers()) if (!hasProducerState(producer)) pending.delete(producer.producerId)
+      for (const producerId of await this.#ownProducers()) pending.delete(producerId)
       const timestamp = BigInt(this.#context.clock.nowMs())
       const ids = [...pending]
       for (let from = 0; from < ids.length; from += MARKERS_PER_APPEND) {
@@ -162,9 +168,46 @@ export class MirrorWriter {
     })
   }
 
+  /** Gives each forwarded producer its state under its own id. Call this after the source's producers have ended. */
+  async adoptProducers(): Promise<void> {
+    await this.#write(async () => {
+      const { log, leaderEpoch, topicId } = this.#partition
+      const producers = producersToAdopt(topicId, log.producers())
+      const timestamp = BigInt(this.#context.clock.nowMs())
+      for (let from = 0; from < producers.length; from += ADOPTIONS_PER_APPEND) {
+        const offset = log.logEndOffset
+        const some = producers.slice(from, from + ADOPTIONS_PER_APPEND)
+        const batches = adoptionBatches(some, { offset, leaderEpoch, timestamp })
+        await log.appendMirror(batches, { leaderEpoch, expectedEndOffset: offset })
+        this.#partition.appended(batches.length)
+      }
+    })
+  }
+
   /** Resolves when everything appended before the call is on disk. */
   flush(): Promise<void> {
     return this.#reportingFailure(() => this.#partition.log.flush())
+  }
+
+  /**
+   * The ids whose state belongs to producers of this cluster: the forwarded ids, and the ids that an interrupted
+   * handover has adopted. The last batch of an adopted id is followed by the reset marker of its forwarded id.
+   */
+  async #ownProducers(): Promise<Set<bigint>> {
+    const { log, topicId } = this.#partition
+    const forwarded = [...log.producers()].filter(({ producerId }) => isForwardedBy(topicId, producerId))
+    const own = new Set(forwarded.map(({ producerId }) => producerId))
+    for (const entry of forwarded) {
+      const localId = localProducerId(entry.producerId)
+      const last = log.producer(localId)?.lastBatch
+      if (hasProducerState(entry) || !last) continue
+      const offset = last.lastOffset + 1
+      const read = await log.read({ offset, maxBytes: 1, maxOffset: log.logEndOffset, minOneBatch: true })
+      const next = read.kind === 'batches' && read.records.length > 0 ? readBatchHeader(read.records, 0) : undefined
+      if (next?.baseOffset === offset && next.producerId === entry.producerId && !hasProducerState(next))
+        own.add(localId)
+    }
+    return own
   }
 
   async #appendAbort(transaction: OpenTransaction): Promise<void> {

@@ -9,6 +9,7 @@ import type { ProducerState } from '../../client/partition-requests.ts'
 import { messageOf } from '../../core/errors.ts'
 import { MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
+import { isForwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { isThinned } from '../compaction-traces.ts'
@@ -92,7 +93,8 @@ export class KafkaBrokerLog implements KafkaLog {
   /** Covers only producers that the leader has not expired, by default after a day without writes. */
   producerIdMax(): bigint {
     let max = -1n
-    for (const { producerId } of this.#producers) if (producerId > max) max = producerId
+    for (const { producerId } of this.#producers)
+      if (producerId > max && !isForwardedProducerId(producerId)) max = producerId
     return max
   }
 

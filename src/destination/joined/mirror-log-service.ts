@@ -31,7 +31,7 @@ const READ_BYTES_MAX = 4 * 1024 * 1024
 
 const NO_LIMITS = retentionLimits(() => undefined)
 
-const ENDING: ReadonlySet<LogOperation['kind']> = new Set(['reclaim', 'start-at', 'abort', 'reset'])
+const ENDING: ReadonlySet<LogOperation['kind']> = new Set(['reclaim', 'start-at', 'abort', 'reset', 'adopt'])
 
 export class MirrorLogService {
   readonly #options: MirrorLogServiceOptions
@@ -101,6 +101,9 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
     case 'reset':
       await log.resetProducers(operation.producerIds.map(BigInt))
       return producersOf(log)
+    case 'adopt':
+      await log.adoptProducers()
+      return producersOf(log)
     case 'abort': {
       const aborted = await log.abortOpenTransactions()
       return { ...producersOf(log), aborted: aborted.map(toWireTransaction) }
@@ -110,5 +113,7 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
 
 function producersOf(log: LockstepLog): Pick<LogResponse, 'producers'> {
   const open = log.openTransactions().map(toWireTransaction)
-  return { producers: { idMax: String(log.producerIdMax()), ids: log.producerIds().map(String), open, canReset: true } }
+  const ids = log.producerIds().map(String)
+  const adoptionOffsets = log.adoptionOffsets()
+  return { producers: { idMax: String(log.producerIdMax()), ids, open, canReset: true, adoptionOffsets } }
 }

@@ -23,6 +23,7 @@ export type LogOperation =
   | { readonly kind: 'start-at'; readonly offset: number }
   | { readonly kind: 'abort' }
   | { readonly kind: 'reset'; readonly producerIds: readonly string[] }
+  | { readonly kind: 'adopt' }
 
 export interface LogRequest {
   readonly topicId: Uuid
@@ -45,6 +46,8 @@ export interface WireProducers {
   readonly open: readonly WireTransaction[]
   /** Absent in responses of older nodes, which ignore a `reset` request. */
   readonly canReset?: true
+  /** Absent in responses of older nodes, which cannot adopt forwarded producers. */
+  readonly adoptionOffsets?: number
 }
 
 export interface LogResponse {

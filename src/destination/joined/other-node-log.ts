@@ -80,6 +80,14 @@ export class OtherNodeLog implements LockstepLog {
     await this.#request({ kind: 'reset', producerIds: producerIds.map(String) })
   }
 
+  adoptionOffsets(): number {
+    return this.#producers.adoptionOffsets ?? 0
+  }
+
+  async adoptProducers(): Promise<void> {
+    await this.#request({ kind: 'adopt' })
+  }
+
   async lastBatch(): Promise<LogResponse['lastBatch']> {
     return (await this.#request({ kind: 'last-batch' })).lastBatch
   }

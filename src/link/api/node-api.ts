@@ -48,6 +48,8 @@ export interface NodeEngine {
   holdFetching(mirror: MirrorRef, position: number, hold: FetchingHold): Promise<readonly PartitionReport[]>
   /** Has no effect if that hold has ended. */
   releaseFetching(mirror: MirrorRef, holdId: string): Promise<void>
+  /** Resolves once the node has replayed the state up to `position`, and has no forwarded write in flight. */
+  drainForwarding(mirror: MirrorRef, position: number): Promise<void>
   /** The reports of all partitions that the node mirrors. */
   reports(): Promise<readonly PartitionReport[]>
 }

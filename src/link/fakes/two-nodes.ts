@@ -165,6 +165,7 @@ export class TwoNodes {
         stopFetching: (...of) => call('stop', service => service.stopFetching(...of)),
         holdFetching: (...of) => call('hold', service => service.holdFetching(...of)),
         releaseFetching: (...of) => call('release', service => service.releaseFetching(...of)),
+        drainForwarding: (...of) => call('drain', service => service.drainForwarding(...of)),
         reports: () => call('reports', service => service.reports()),
       }
     }

@@ -62,6 +62,13 @@ export class OtherNodes {
     return { release, lasts: () => leaders.length === 0 || clock.monotonicMs() < untilMs }
   }
 
+  /** Resolves when the other leaders have replayed the current state, and have no forwarded write in flight. */
+  async drainForwarding(mirror: MirrorRef): Promise<void> {
+    const { nodes, position } = this.#options
+    if (!nodes) return
+    await Promise.all(nodes.leading(mirror.topicId).map(node => nodes.engine(node).drainForwarding(mirror, position())))
+  }
+
   /** The nodes that are known to run a release before 0.3.0. */
   async older(): Promise<readonly number[]> {
     return (await this.#options.nodes?.older()) ?? []

@@ -57,13 +57,14 @@ export class NodeService implements NodeEngine {
     position: number,
     { id, leaseMs }: FetchingHold,
   ): Promise<readonly PartitionReport[]> {
-    const { context, leadership } = this.#options
+    const { context } = this.#options
     const generation = this.#generation
     const assertSameCoordinator = () => {
       if (generation !== this.#generation)
         throw new Error(`the link coordinator changed, or this node stopped, before '${mirror.mirrorTopic}' was held`)
     }
-    await leadership?.reached(position)
+    // This node may have become a leader after the coordinator drained the others.
+    await this.drainForwarding(mirror, position)
     assertSameCoordinator()
     this.#held.get(mirror.topicId)?.timer.cancel()
     const timer = context.clock.after(leaseMs, () => this.#release(mirror.topicId, id))
@@ -77,6 +78,12 @@ export class NodeService implements NodeEngine {
 
   async releaseFetching({ topicId }: MirrorRef, holdId: string): Promise<void> {
     this.#release(topicId, holdId)
+  }
+
+  async drainForwarding({ linkId, mirrorTopic }: MirrorRef, position: number): Promise<void> {
+    const { context, leadership } = this.#options
+    await leadership?.reached(position)
+    await context.runtime(linkId)?.drainForwarding(mirrorTopic)
   }
 
   /** Why this node must not end the mirror's log. Undefined if the mirror is stopping and not yet handed over. */

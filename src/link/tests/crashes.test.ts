@@ -4,7 +4,10 @@
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { isControl } from '../../protocol/batches/batch-header.ts'
+import { checkProducer } from '../../log/producer-check.ts'
+import { isControl, readBatchHeader } from '../../protocol/batches/batch-header.ts'
+import { buildBatch } from '../../protocol/batches/build-batch.ts'
+import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { syncingSchemas } from '../fakes/fake-registries.ts'
 import { mirroring } from '../fakes/groups-fixture.ts'
@@ -214,6 +217,60 @@ test('a promote that is killed anywhere ends STOPPED with everything after it wa
   names.delete('append status')
   deepEqual([...names], ['append state', 'flush', 'raise producer ids', 'hand over'])
 })
+
+for (const action of ['failover', 'promote'] as const)
+  test(`a ${action} that is killed anywhere gives the replicas the state of each forwarded producer`, async () => {
+    const records = [{ timestamp: 1000n, key: null, value: null }]
+    const batch = (producerId: bigint | undefined, baseSequence: number, baseOffset = 0) =>
+      buildBatch({ records, baseOffset, leaderEpoch: 0, producerId: producerId ?? -1n, producerEpoch: 0, baseSequence })
+    const stop = async (fixture: EngineFixture) => {
+      await fixture.engine.alterMirrors('west', action, { selection: { names: ['orders'] }, validateOnly: false })
+      await fixture.settle()
+      await fixture.clock.advance(600)
+    }
+    const reached = await killedAtEachEffect({
+      fixture: async () => {
+        const fixture = new EngineFixture()
+        fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+        fixture.cluster.brokerProducerIdEnd = 1000n
+        await mirroring({ 'mirror.produce.forwarding.enable': 'true' }, fixture)
+        const id = (localId: bigint) =>
+          forwardedProducerId(fixture.cluster.topicNamed('orders')?.topicId ?? '', localId)
+        // The source has its own producer 4, whose last sequence number is the next of the forwarded one.
+        const batches = [batch(id(4n), 0, 10), batch(id(4n), 1, 11), batch(4n, 2, 12), batch(id(5n), 0, 13)]
+        fixture.source.topics.get('orders')?.partitions[0]?.append(...batches)
+        await fixture.mirrorAll()
+        return fixture
+      },
+      operation: async fixture => {
+        await stop(fixture).catch(() => {})
+        await fixture.settle()
+        // Followers have replicated what the killed node appended.
+        for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.flushedOffset = log.logEndOffset
+      },
+      check: async (fixture, killedAt) => {
+        await fixture.mirrorAll()
+        await fixture.clock.advance(600)
+        await fixture.settle()
+        if (fixture.engine.describeMirror('west', 'orders').status === 'ACTIVE') await stop(fixture)
+        await fixture.settle()
+        const { status, stopPoints } = fixture.engine.describeMirror('west', 'orders')
+        deepEqual([status, stopPoints[0]?.stopOffset], ['STOPPED', 14], killedAt)
+        const log = fixture.cluster.topicNamed('orders')?.logs[0]
+        ok(log)
+        const verdicts = (id: bigint) =>
+          [0, 1, 2, 3].map(sequence => {
+            const header = readBatchHeader(batch(id, sequence), 0)
+            return checkProducer(header, log.producerState().entry(id), { origin: 'client' }).kind
+          })
+        deepEqual(verdicts(4n), ['duplicate', 'duplicate', 'ok', 'refused'], killedAt)
+        deepEqual(verdicts(5n), ['duplicate', 'ok', 'refused', 'refused'], killedAt)
+        deepEqual(log.producerIds(0).toSorted(), [4n, 5n], killedAt)
+        ok(fixture.cluster.producerIdFloor <= 5n, killedAt)
+      },
+    })
+    equal(reached.filter(text => text.endsWith('adopt producer')).length, 24)
+  })
 
 async function checkFailedOverOrMirroring(fixture: EngineFixture, killedAt: string): Promise<void> {
   await fixture.settle()

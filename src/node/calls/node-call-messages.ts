@@ -16,6 +16,10 @@ export interface CallBodies {
     readonly asked: { readonly mirror: MirrorRef; readonly holdId: string }
     readonly answer: null
   }
+  readonly 'drain-forwarding': {
+    readonly asked: { readonly mirror: MirrorRef; readonly position: number }
+    readonly answer: null
+  }
   /** Several calls in one request, each with its own result. Older nodes do not know it. */
   readonly batch: {
     readonly asked: { readonly calls: readonly BatchedCall[] }
@@ -33,7 +37,7 @@ export interface CallBodies {
   }
 }
 
-export type FetchingCall = 'stop-fetching' | 'hold-fetching' | 'release-fetching'
+export type FetchingCall = 'stop-fetching' | 'hold-fetching' | 'release-fetching' | 'drain-forwarding'
 
 export interface BatchedCall {
   readonly name: FetchingCall

@@ -36,6 +36,10 @@ export class NodeCallService implements NodeCallHandler {
         await engine.releaseFetching(mirror, holdId)
         return null
       },
+      'drain-forwarding': async ({ mirror, position }) => {
+        await engine.drainForwarding(mirror, position)
+        return null
+      },
       batch: ({ calls }) => Promise.all(calls.map(({ name, asked }) => this.#run(name, asked))),
       reports: () => engine.reports(),
       logs: ({ requests }) => logs?.serve(requests) ?? otherMode(),

@@ -54,6 +54,7 @@ async function fixture(
     stopFetching: noted('stop', [report]),
     holdFetching: noted('hold', []),
     releaseFetching: noted('release', undefined),
+    drainForwarding: noted('drain', undefined),
     reports: () => Promise.reject(new Error('the disk is gone')),
   }
   const logs = { serve: noted('logs', [{ kind: 'conflict', message: 'moved' } as const]) }
@@ -138,12 +139,14 @@ test('every call arrives as it was made, and so does its answer', async t => {
   const hold = { id: 'h', leaseMs: 5 }
   deepStrictEqual(await engine.holdFetching(mirror, 10, hold), [])
   await engine.releaseFetching(mirror, 'h')
+  await engine.drainForwarding(mirror, 11)
   const request: LogRequest = { topicId: mirror.topicId, partition: 1, leaderEpoch: 3, operation: { kind: 'flush' } }
   deepStrictEqual(await calls.logs(1002, [request]), [{ kind: 'conflict', message: 'moved' }])
   deepStrictEqual(asked, [
     ['stop', mirror, 9],
     ['hold', mirror, 10, hold],
     ['release', mirror, 'h'],
+    ['drain', mirror, 11],
     ['logs', [request]],
   ])
 })

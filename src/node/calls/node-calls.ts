@@ -78,6 +78,9 @@ export class NodeCalls implements ClusterNodes {
       releaseFetching: async (mirror: MirrorRef, holdId: string) => {
         await this.#callBatched(nodeId, 'release-fetching', { mirror, holdId })
       },
+      drainForwarding: async (mirror: MirrorRef, position: number) => {
+        await this.#callBatched(nodeId, 'drain-forwarding', { mirror, position })
+      },
       reports: (): Promise<readonly PartitionReport[]> => this.#call(nodeId, 'reports', {}),
     }
   }

@@ -2,15 +2,19 @@
  * Every kind of batch that Lockstep writes into a mirror, under Kafka's log cleaner and across broker restarts. The
  * batches are placed in a broker's segments while the topics are not compacted yet, as after a promote.
  */
-import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { fillGaps } from '../../../src/link/mirror/gaps/fill-gaps.ts'
+import { adoptionBatches } from '../../../src/log/adopt-producers.ts'
 import { cleanBatch } from '../../../src/log/cleaner/clean-batch.ts'
+import { ProducerState } from '../../../src/log/producer-state.ts'
+import { BatchCursor } from '../../../src/protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
 import { type BatchInput, buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
+import { forwardedProducerId } from '../../../src/protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker } from '../../../src/protocol/batches/reset-marker.ts'
 import { repositoryRoot } from '../../support/cache.ts'
 import { runTool } from '../../support/child-process.ts'
@@ -65,6 +69,17 @@ function repaired(from: number, batches: readonly Buffer[], lost: { abort?: true
   return fillGaps(Buffer.concat(batches), from, { aborts, keys, timestamp })
 }
 
+/** A batch of the source's producer, one of a forwarded producer with the same local id, and their handover. */
+function adopted(): Buffer[] {
+  const producerId = forwardedProducerId('a mirror topic id', producer.producerId)
+  ok(producerId)
+  const forwarded = data(1, 'a', { producerId, producerEpoch: 0, baseSequence: 8 })
+  const [state, cursor] = [new ProducerState(), new BatchCursor()]
+  cursor.moveTo(forwarded, 0)
+  state.apply(cursor)
+  return [data(0, 'a', producer), forwarded, reset(2), adoptionBatches([...state.entries()], { ...place, offset: 3 })]
+}
+
 const CENTURY_AGO = timestamp - 100n * 365n * 24n * 3_600_000n
 
 /** By topic: its batches, and the values that a read_committed consumer gets after compaction. */
@@ -73,6 +88,7 @@ const LOGS: Record<string, readonly [batches: readonly Buffer[], values: readonl
   'abort-and-reset': [[data(0, 'a'), data(1, 'a', transaction), marker('abort', 2), reset(3)], ['a@0']],
   'commit-and-reset': [[data(0, 'a'), data(1, 'a', transaction), marker('commit', 2), reset(3)], ['a@1']],
   'reset-past-horizon': [[data(0, 'a', producer), reset(1, CENTURY_AGO)], ['a@0']],
+  adopted: [adopted(), ['a@1']],
   'repair-marker': [[data(0, 'a', transaction), repaired(1, [data(3, 'b')], { abort: true })], ['b@3']],
   'repair-in-empty-marker': [
     [data(0, 'a', transaction), repaired(1, [cleaned(cleaned(marker('abort', 1), 0)), data(2, 'b')], { abort: true })],
@@ -198,5 +214,19 @@ for (const version of ['4.4.0', '3.9.2'] as const)
         await eventually(() => roll(topic))
         await write(topic, 'local', Buffer.from('local'), { ...producer, producerEpoch: 0, baseSequence: 3 })
       }
+    })
+
+    test('after compaction and restarts, an adopted producer continues, and its retry is not stored', async () => {
+      const send = (value: string, baseSequence: number) =>
+        write('adopted', value, Buffer.from(value), { ...producer, producerEpoch: 0, baseSequence })
+      await eventually(() => roll('adopted'))
+      await send('retry', 8)
+      await rejects(send('skipped', 10), { actual: 45 })
+      await send('next', 9)
+      const values = (await side.consume('adopted', { content: true }))[0]?.records.filter(row => row[6] !== 'filler')
+      deepStrictEqual(
+        values?.map(row => row[7]),
+        ['a@1', 'next'],
+      )
     })
   })

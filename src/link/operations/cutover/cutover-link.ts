@@ -24,8 +24,17 @@ export interface CutoverLink {
   readonly signal: AbortSignal
   /** The selected mirrors that exist. */
   readonly mirrors: readonly MirrorRecord[]
+  /** Absent unless the link forwards Produce requests. */
+  readonly forwarding?: CutoverForwarding | undefined
   /** Promotes those that are not stopped, together. */
   promote(options: { validateOnly: boolean; isPoll?: boolean }): Promise<AlterMirrorRow[]>
+}
+
+export interface CutoverForwarding {
+  /** A source topic that may have received a record directly in the last `forMs`. Undefined if there is none. */
+  writtenDirectly(forMs: number): string | undefined
+  /** Resolves when no node has a forwarded write in flight. The cutover's state must already hold new ones. */
+  drain(): Promise<void>
 }
 
 /** What only the steps of a running cutover use. */

@@ -38,8 +38,10 @@ export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Ob
   if (mayRollBack(link, cutover)) assertMirroring(link, cutover)
   switch (cutover.state) {
     case 'PREPARING':
-      return await prepare(link, cutover, seen.pace)
+      return cutover.blocksWrites ? await prepare(link, cutover, seen.pace) : awaitDirectWriters(link, cutover)
     case 'BLOCKING':
+      // The block also denies the link, so the source would refuse a forwarded write that is still in flight.
+      await link.forwarding?.drain()
       return (await setBlock(link, cutover.topics)) ?? { state: 'DRAINING' }
     case 'DRAINING': {
       const waitingFor = await seen.drain.poll(link, cutover)
@@ -59,19 +61,28 @@ export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Ob
 export const mayRollBack = ({ mirrors }: Pick<CutoverLink, 'mirrors'>, cutover: CutoverRecord): boolean =>
   isBeforePromote(cutover) || (cutover.state === 'PROMOTING' && (mirrors.length === 0 || !mirrors.every(hasStopped)))
 
+/** Without a block, only the operator can stop direct producers. Forwarded ones are not held until that is done. */
+function awaitDirectWriters({ forwarding }: CutoverLink, { quietPeriodMs }: CutoverRecord): StepResult {
+  const topic = forwarding?.writtenDirectly(quietPeriodMs)
+  if (topic === undefined) return { state: 'DRAINING' }
+  return `source topic "${topic}" may have received direct writes in the last ${quietPeriodMs} ms`
+}
+
 /** Producers still write in this state, so observing them adds nothing to the time without writers. */
 async function prepare(link: DrivenLink, cutover: CutoverRecord, pace: WriterPace): Promise<StepResult> {
   const pending = pace.hasBegun ? undefined : await prepareBlock(link, cutover.topics)
   if (pending) return pending
   const hasTime = cutover.deadlineMs - cutover.startTimeMs >= OBSERVING_TIMEOUT_MS_MIN
-  const found = hasTime ? await pace.poll(link) : ({ kind: 'unsteady' } as const)
+  // Forwarded writes pause because they are held. That would look like proof that the block binds the producers.
+  const found = hasTime && !link.forwarding ? await pace.poll(link) : ({ kind: 'unsteady' } as const)
   if (!found) return 'observing the producers before the block'
   const silenceMs = found.kind === 'steady' ? Math.max(QUIET_PERIOD_MS_MIN, found.silenceMs) : Number.POSITIVE_INFINITY
   const quietPeriodMs = cutover.mayShortenQuietPeriod
     ? Math.min(silenceMs, cutover.quietPeriodMs)
     : cutover.quietPeriodMs
   // The readiness check could not know how far the quiet period would shrink.
-  if (cutover.mayShortenQuietPeriod && link.clock.nowMs() + quietPeriodMs >= cutover.deadlineMs)
+  const hasElapsed = link.forwarding !== undefined && link.forwarding.writtenDirectly(quietPeriodMs) === undefined
+  if (cutover.mayShortenQuietPeriod && !hasElapsed && link.clock.nowMs() + quietPeriodMs >= cutover.deadlineMs)
     throw new CutoverFailure(
       `The quiet period of ${quietPeriodMs} ms cannot elapse before the timeout, so no producer was blocked. ` +
         'Raise --timeout.',

@@ -4,6 +4,7 @@
  */
 
 import { abortable, onAbort } from '../../../core/abort.ts'
+import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -18,6 +19,7 @@ import type {
 } from '../../api/cutover-api.ts'
 import type { LinkEngine, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import { SourceError } from '../../ports/index.ts'
 import {
   type OperationContext,
@@ -28,7 +30,9 @@ import {
 } from '../../runtime/operation-context.ts'
 import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
 import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
+import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import {
@@ -41,6 +45,7 @@ import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
 import {
   CutoverFailure,
+  type CutoverForwarding,
   type CutoverLink,
   cutoverQueue,
   finding,
@@ -66,6 +71,8 @@ type Context = Pick<
   | 'clock'
   | 'logger'
   | 'runtime'
+  | 'nodes'
+  | 'forwarding'
 >
 
 type Engine = Pick<LinkEngine, 'alterMirrors' | 'describeLink' | 'describeMirror' | 'listGroupOffsets'>
@@ -227,11 +234,11 @@ export class Cutovers implements CutoversApi {
     const problem = checks.flatMap(({ findings }) => findings).find(({ status }) => preventsCutover(status, request))
     if (problem)
       throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${problem.subject}: ${problem.message}` })
-    const { source, mirrors, clock, signal } = this.#open(link, topics)
+    const { source, mirrors, clock, signal, forwarding } = this.#open(link, topics)
     const atSource = request.blockWrites ? await querySource(link.name, () => source.describeAcls(signal)) : undefined
     const acls = atSource?.kind === 'acls' ? atSource.acls : undefined
     return {
-      state: acls ? 'PREPARING' : 'DRAINING',
+      state: acls || forwarding ? 'PREPARING' : 'DRAINING',
       pattern: 'pattern' in request.selection ? request.selection.pattern : null,
       topics: planBlock(mirrors, acls, {
         allowsEveryone: request.sourceAllowsEveryone === true,
@@ -368,6 +375,11 @@ export class Cutovers implements CutoversApi {
     const { runtime, source } = requireRunning(this.#context, linkId)
     const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
     const selection = { names: mirrors.filter(({ state }) => state !== 'STOPPED').map(mirror => mirror.mirrorTopic) }
+    const forwarding: CutoverForwarding = {
+      writtenDirectly: forMs =>
+        mirrors.find(mirror => !hasOnlyForwardedWrites(produceTraffic(this.#context, mirror), forMs))?.sourceTopic,
+      drain: async () => void (await mapAll(mirrors, mirror => drainForwarding(this.#context, mirror))),
+    }
     return {
       source,
       destination,
@@ -377,6 +389,7 @@ export class Cutovers implements CutoversApi {
       groupActivity: runtime.groupStates.activity,
       schemas: runtime.schemas,
       signal,
+      forwarding: forwardsProduce(runtime.configs.overrides) ? forwarding : undefined,
       promote: ({ validateOnly, isPoll = false }) => {
         const options = { selection, validateOnly, isPoll, together: !validateOnly, signal }
         return this.#engine.alterMirrors(name, 'promote', options)

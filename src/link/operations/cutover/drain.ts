@@ -1,6 +1,7 @@
 /**
  * Decides when a cutover may promote: the source's logs and synced offsets have been quiet for the quiet period, the
  * mirrors have every record, and the last batches are equal. After a restart, the observation starts again.
+ * Forwarded writes are held meanwhile, so they do not count against the quiet period.
  */
 
 import { mapBounded } from '../../../core/bounded-work.ts'
@@ -34,9 +35,12 @@ export class Drain {
   #blockedEnds: EndOffsets | undefined
   #isVerified = false
   #recheckedMs: number | undefined
+  /** A producer or a synced group has used the source since forwarding was drained, or such a group is active. */
+  #hasDirectClients = false
 
   /** Returns what the promote still waits for. */
   async poll(link: DrivenLink, cutover: CutoverRecord): Promise<string | undefined> {
+    if (this.#ends === undefined) await link.forwarding?.drain()
     const nowMs = link.clock.monotonicMs()
     this.#firstPollMs ??= nowMs
     const [ends] = await Promise.all([
@@ -59,6 +63,9 @@ export class Drain {
       // The decision needs an observation that is newer than the verification.
       return this.#change.reason
     }
+    const { forwarding } = link
+    if (forwarding && !this.#hasDirectClients && forwarding.writtenDirectly(cutover.quietPeriodMs) === undefined)
+      return undefined
     return nowMs - this.#change.atMs < cutover.quietPeriodMs ? this.#change.reason : undefined
   }
 
@@ -83,6 +90,7 @@ export class Drain {
     if (written !== undefined) {
       const reason = this.#ends ? stillWritten(written) : 'the quiet period has not elapsed'
       this.#change = { atMs: link.clock.monotonicMs(), reason }
+      this.#hasDirectClients ||= this.#ends !== undefined
       this.lastWriteMs = link.clock.nowMs()
       this.#isVerified = false
     }
@@ -93,12 +101,14 @@ export class Drain {
   async #observeCommits(link: CutoverLink): Promise<void> {
     if (!link.configs.must('consumer.offset.sync.enable')) return
     const isFirst = this.#ends === undefined
-    for (const { groupId, isSynced, offsets } of await readingGroups(link)) {
+    for (const { groupId, isSynced, isActive, offsets } of await readingGroups(link)) {
       const commits = offsets
         .map(({ topic, partition, offset }) => `${topic}/${partition}/${offset}`)
         .sort()
         .join()
-      if (isSynced && !isFirst && this.#commits.get(groupId) !== commits)
+      const hasCommitted = !isFirst && this.#commits.get(groupId) !== commits
+      this.#hasDirectClients ||= isSynced && (isActive || hasCommitted)
+      if (isSynced && hasCommitted)
         this.#change = { atMs: link.clock.monotonicMs(), reason: `group "${groupId}" still commits at the source` }
       this.#commits.set(groupId, commits)
     }

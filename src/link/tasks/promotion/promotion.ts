@@ -12,11 +12,12 @@ import type { SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
+import { drainForwarding } from './drain-forwarding.ts'
 import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { checkMirror, type MirrorCheck } from './mirror-check.ts'
 import { type PromotionUnit, promotionUnits } from './promotion-units.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock'>
+type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock' | 'forwarding'>
 
 export interface PromotionParts extends Parts, FinalSyncParts {
   readonly link: FinalSyncParts['link'] & {
@@ -45,6 +46,8 @@ export async function promoteReady(parts: PromotionParts): Promise<void> {
 }
 
 async function promoteUnit(parts: PromotionParts, { records, blockedBy }: PromotionUnit, phase: Phase): Promise<void> {
+  await mapAll(records, record => drainForwarding(parts, record))
+  await phase.barrier()
   const before = await mapAll(records, record => checkMirror(parts, record, requested(parts)))
   // Errors of the last round stay visible until the final syncs have run again; otherwise the reason would alternate.
   if (!isCaughtUp(before, blockedBy)) return void reportAll(parts, before, blockedBy)
