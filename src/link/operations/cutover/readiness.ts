@@ -192,11 +192,12 @@ function checkProducers(preview: readonly AlterMirrorRow[]): Finding[] {
 
 /** `mayShrink` is true if steady producers could shorten the quiet period. */
 function checkQuietPeriod(
-  { view }: CheckedLink,
+  { view, forwarding }: CheckedLink,
   { timeoutMs, quietPeriodMs }: DrainLimits,
   mayShrink: boolean,
 ): Finding[] {
-  const observes = mayShrink && timeoutMs >= OBSERVING_TIMEOUT_MS_MIN
+  if (forwarding && forwarding.writtenDirectly(quietPeriodMs) === undefined) return []
+  const observes = mayShrink && !forwarding && timeoutMs >= OBSERVING_TIMEOUT_MS_MIN
   if (timeoutMs > quietPeriodMs + (observes ? OBSERVATION_MS : 0)) return []
   const problem = `The quiet period of ${quietPeriodMs} ms cannot elapse within the timeout of ${timeoutMs} ms`
   const condition = observes ? ', unless steady producers shorten it' : ''

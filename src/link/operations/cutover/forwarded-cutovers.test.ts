@@ -1,0 +1,92 @@
+/** Cutovers, promotes and rollbacks of a link that forwards: when requests are held, and what is waited for. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { forwardedProducerId } from '../../../protocol/batches/forwarded-producer-id.ts'
+import type { CutoverRequest } from '../../api/cutover-api.ts'
+import { FORWARDING_KEY } from '../../config/forwarding-configs.ts'
+import { batchAt } from '../../fakes/engine-fixture.ts'
+import { commitAtSource, mirroring, syncing } from '../../fakes/groups-fixture.ts'
+
+const plain = { selection: { pattern: '.*' } }
+const blocking: CutoverRequest = { ...plain, blockWrites: true, sourceAllowsEveryone: true }
+
+/** Nothing has reached the source directly for longer than the default quiet period. */
+async function setUp() {
+  const fixture = await mirroring({ ...syncing, [FORWARDING_KEY]: 'true' })
+  const { engine, source, cluster, clock } = fixture
+  const topicId = cluster.topicNamed('orders')?.topicId ?? ''
+  const partition = source.topics.get('orders')?.partitions[0]
+  ok(partition)
+  const write = (producerId = 3n) => partition.append(batchAt(partition.highWatermark, 1, { producerId }))
+  const isHeld = () => engine.forwarding.route(topicId)?.kind === 'held'
+  const forward = () => write(forwardedProducerId(topicId, 3n))
+  const view = () => engine.cutovers.describe('west')
+  /** A forwarded producer writes whenever it can. Returns for how many milliseconds it was held. */
+  const run = async (seconds: number, each: () => unknown = () => {}) => {
+    let heldMs = 0
+    for (let tick = 0; tick < seconds * 4; tick++) {
+      each()
+      if (isHeld()) heldMs += 250
+      else if (engine.forwarding.route(topicId)) forward()
+      await fixture.mirrorAll(1)
+      await clock.advance(250)
+    }
+    return heldMs
+  }
+  await run(12)
+  return { fixture, engine, write, forward, isHeld, view, run }
+}
+
+for (const request of [plain, blocking])
+  test(`a cutover ${request === plain ? 'without' : 'with'} a block skips the quiet period`, async () => {
+    const { engine, view, run } = await setUp()
+    await engine.cutovers.begin('west', { ...request, timeoutMs: 5000 })
+    ok((await run(2)) <= 1000)
+    const { state, strandedRecords, writeBlock } = view()
+    deepEqual([state, strandedRecords, writeBlock], ['COMPLETED', 0, request === plain ? 'NONE' : 'UNCONFIRMED'])
+  })
+
+test('without a block, forwarded producers are not held while others still write directly', async () => {
+  const { engine, view, run, write } = await setUp()
+  await run(1, write)
+  await engine.cutovers.begin('west', plain)
+  equal((await run(2, write)) + (await run(9)), 0)
+  match(view().waitingFor ?? '', /"orders" may have received direct writes/)
+  ok((await run(4)) <= 1000)
+  equal(view().state, 'COMPLETED')
+})
+
+test('a recent direct write or commit keeps the quiet period, and a rollback releases the producers', async () => {
+  for (const client of ['producer', 'group']) {
+    const { fixture, engine, view, run, write, isHeld } = await setUp()
+    if (client === 'producer') await run(1, write)
+    await engine.cutovers.begin('west', blocking)
+    let offset = 0
+    const commit = () => client === 'group' && commitAtSource(fixture, 'billing', { 'orders/0': ++offset })
+    await fixture.settle()
+    await run(3, commit)
+    deepEqual([view().state, isHeld()], ['DRAINING', true], client)
+    await engine.cutovers.abort('west')
+    await run(1)
+    deepEqual([view().state, isHeld(), fixture.source.admin.acls], ['ROLLED_BACK', false, []], client)
+  }
+})
+
+test('the block and the promote wait for forwarded writes in flight', async t => {
+  for (const action of ['cutover', 'promote']) {
+    const { fixture, engine, run, forward, isHeld } = await setUp()
+    const inFlight = Promise.withResolvers<void>()
+    t.mock.method(engine.forwarding, 'drain', () => inFlight.promise)
+    const denies = () => fixture.source.admin.acls.filter(acl => acl.principal === 'User:*' && acl.permissionType === 2)
+    const mirror = () => engine.describeMirror('west', 'orders')
+    if (action === 'cutover') await engine.cutovers.begin('west', blocking)
+    else await engine.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false })
+    await run(2)
+    deepEqual([isHeld(), denies().length, mirror().stopPoints], [true, 0, []], action)
+    forward()
+    inFlight.resolve()
+    await run(2)
+    const end = fixture.source.topics.get('orders')?.partitions[0]?.highWatermark
+    deepEqual([mirror().stopPoints[0]?.stopOffset, denies().length], [end, action === 'cutover' ? 1 : 0], action)
+  }
+})
