@@ -4,12 +4,14 @@
  */
 
 import { LoggerLevels } from '../core/logger-levels.ts'
+import type { ProduceForwarding } from '../core/produce-forwarding.ts'
 import type { Random } from '../core/random.ts'
 import { type Authorizer, allowAll } from '../metadata/authorizer.ts'
 import { FrameBuffers } from '../network/frame-buffers.ts'
 import type { ServedApis } from '../network/headers.ts'
 import type { RequestHandler } from '../network/request-handler.ts'
 import { SessionCache } from './fetch-sessions/session-cache.ts'
+import { ForwardedProduce } from './forwarding/forwarded-produce.ts'
 import { type BrokerContext, type BrokerParts, CloseConnection, type Handler } from './handler.ts'
 import { handlers } from './handlers/table.ts'
 import type { JoinedCluster } from './joined/joined-cluster.ts'
@@ -26,6 +28,8 @@ export interface BrokerOptions extends BrokerParts {
   readonly authorizer?: Authorizer
   /** Absent: this node is a cluster of its own. */
   readonly joined?: JoinedCluster
+  /** Absent if no topic is ever forwarded. */
+  readonly forwarding?: ProduceForwarding | undefined
   /** Default: loggers of a node that writes no log. */
   readonly loggers?: LoggerLevels
   readonly random: Random
@@ -57,6 +61,7 @@ export class Broker {
       apis: () => announcedApis(table, joined),
       joined,
       readRedirect: joined?.readRedirect ?? readHere,
+      forwardedProduce: new ForwardedProduce(options.forwarding ?? { route: () => undefined }, clock),
     }
   }
 

@@ -26,6 +26,7 @@ import type { ReplicaSet } from '../replica/replica-set.ts'
 import type { WriteGate } from '../replica/write-gate.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 import type { SessionCache } from './fetch-sessions/session-cache.ts'
+import type { ForwardedProduce } from './forwarding/forwarded-produce.ts'
 import type { JoinedCluster } from './joined/joined-cluster.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { measured, type RequestThrottle, throttleOf } from './quotas/request-throttle.ts'
@@ -81,6 +82,7 @@ export interface BrokerContext extends BrokerParts {
   /** The cluster that this node is one broker of; undefined if it is a cluster of its own. */
   readonly joined: JoinedCluster | undefined
   readonly readRedirect: ReadRedirect
+  readonly forwardedProduce: ForwardedProduce
 }
 
 /** Where a request comes from. */

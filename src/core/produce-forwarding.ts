@@ -5,17 +5,29 @@ export interface ProduceForwarding {
   route(topicId: string): ForwardingRoute | undefined
 }
 
-export type ForwardingRoute =
-  | OpenRoute
-  /** The topic is changing hands. The request waits, and then looks its route up again. */
-  | { readonly kind: 'held'; readonly message: string; readonly released: AbortSignal }
-  /** The mirror is not being fetched. The producer must retry. */
-  | { readonly kind: 'unavailable'; readonly message: string }
+/** Topics with the same link id share a source. */
+export type ForwardingRoute = OpenRoute | HeldRoute | UnavailableRoute
+
+/** The topic is being switched over. The request waits, and then looks its route up again. */
+interface HeldRoute {
+  readonly kind: 'held'
+  readonly linkId: string
+  readonly message: string
+  /** The monotonic time at which this node noticed the hold. */
+  readonly sinceMs: number
+  readonly released: AbortSignal
+}
+
+/** The mirror is not being fetched. The producer must retry. */
+interface UnavailableRoute {
+  readonly kind: 'unavailable'
+  readonly linkId: string
+  readonly message: string
+}
 
 /** Valid only in the event loop turn in which `route` returned it. */
 export interface OpenRoute {
   readonly kind: 'open'
-  /** Topics with the same link id share a source. */
   readonly linkId: string
   /** Aborted when the mirror stops following its source. Whatever is appended later is not the source's. */
   readonly interrupted: AbortSignal
@@ -44,7 +56,7 @@ export type ForwardResult =
       readonly kind: 'rejected'
       readonly errorCode: number
       readonly message: string
-      readonly recordErrors: readonly { readonly batchIndex: number; readonly message: string | null }[]
+      readonly recordErrors: readonly { readonly batchIndex: number; readonly message: string }[]
     }
   /** `unsent`: the source does not have the batch. `unknown`: it may have it. */
   | { readonly kind: 'unsent' | 'unknown'; readonly message: string }

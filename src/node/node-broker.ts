@@ -12,7 +12,10 @@ import type { NodeEnvironment } from './running-node.ts'
 import type { NodeSettings } from './settings.ts'
 
 export interface NodeBrokerOptions
-  extends Pick<BrokerOptions, 'controller' | 'replicas' | 'producerIds' | 'writeGate' | 'responseBudget' | 'joined'> {
+  extends Pick<
+    BrokerOptions,
+    'controller' | 'replicas' | 'producerIds' | 'writeGate' | 'responseBudget' | 'joined' | 'forwarding'
+  > {
   readonly settings: NodeSettings
   readonly environment: NodeEnvironment
   readonly coordinators: Pick<Coordinators, 'groups' | 'transactions' | 'shareState' | 'sharePartitions'>

@@ -51,14 +51,28 @@ export function validateClientBatch(
   rules: AppendRules,
   request: { readonly nowMs: number; readonly produceVersion: number },
 ): ValidBatch {
+  const { bytes, header } = intactClientBatch(records, request.produceVersion, rules)
   try {
-    const header = onlyBatch(records, request.produceVersion)
+    return prepare(bytes, header, { rules, nowMs: request.nowMs })
+  } catch (error) {
+    throw asAppendError(error)
+  }
+}
+
+/** Checks the header and the CRC, but no record. Without `rules`, the size is left to the cluster that appends it. */
+export function intactClientBatch(
+  records: Buffer | null,
+  produceVersion: number,
+  rules?: AppendRules,
+): Pick<ValidBatch, 'bytes' | 'header'> {
+  try {
+    const header = onlyBatch(records, produceVersion)
     const bytes = records?.subarray(0, header.sizeBytes) ?? Buffer.alloc(0)
     if (header.baseOffset !== 0) throw invalid(`the batch must have base offset 0, not ${header.baseOffset}`)
-    checkSize(header, rules)
+    if (rules) checkSize(header, rules)
     verifyBatch(bytes, header)
     checkHeader(header)
-    return prepare(bytes, header, { rules, nowMs: request.nowMs })
+    return { bytes, header }
   } catch (error) {
     throw asAppendError(error)
   }

@@ -2,6 +2,7 @@
  * The APIs that a link calls at its source. Its connections refuse all others, the preflight checks their versions, and
  * a tunnel relays only these.
  */
+import { ProduceApi } from '../protocol/messages/00-produce.ts'
 import { FetchApi } from '../protocol/messages/01-fetch.ts'
 import { ListOffsetsApi } from '../protocol/messages/02-list-offsets.ts'
 import { MetadataApi } from '../protocol/messages/03-metadata.ts'
@@ -29,6 +30,7 @@ interface SourceApi {
 
 /** By API key. */
 export const sourceApis: ReadonlyMap<number, SourceApi> = new Map<number, SourceApi>([
+  [ProduceApi.key, { writes: true }],
   [FetchApi.key, { neededVersion: 4 }],
   [ListOffsetsApi.key, { neededVersion: 1 }],
   [MetadataApi.key, { neededVersion: 4 }],

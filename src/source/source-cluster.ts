@@ -35,6 +35,7 @@ import { committedBatches } from '../protocol/batches/committed-batches.ts'
 import { sourceAdmin } from './admin-requests.ts'
 import { FetchThrottle } from './fetch/fetch-throttle.ts'
 import { KafkaSourceFetcher } from './fetch/source-fetcher.ts'
+import { KafkaSourceProducer } from './produce/source-producer.ts'
 import { nextScanBytes, SCAN_BYTES_MAX, SCAN_BYTES_MIN, SCAN_PROBE_BYTES } from './scan-size.ts'
 import { sourceApis } from './source-apis.ts'
 import { SourceGroups } from './source-groups.ts'
@@ -75,6 +76,7 @@ interface ClusterOptions extends KafkaSourceOptions {
 class KafkaSourceCluster implements SourceCluster {
   readonly fetcher: SourceFetcher
   readonly admin: SourceAdmin
+  readonly producer: KafkaSourceProducer
   readonly #settings: SourceConnectionSettings
   readonly #pool: BrokerPool
   readonly #client: KafkaClient
@@ -107,6 +109,10 @@ class KafkaSourceCluster implements SourceCluster {
     this.#fetcher = new KafkaSourceFetcher({ ...shared, throttle: this.#throttle })
     this.fetcher = this.#fetcher
     this.admin = sourceAdmin(client)
+    // Like a fetch, a forwarded batch keeps to the reconnect backoff.
+    const connect = (brokerId: number) => pool.connectTo(brokerId, pool.signal, 'fetch')
+    const { retryBackoffMs, requestTimeoutMs } = settings
+    this.producer = new KafkaSourceProducer({ connect, openDirectory, retryBackoffMs, requestTimeoutMs, clock })
   }
 
   describeCluster(signal?: AbortSignal): Promise<SourceClusterFacts> {
@@ -198,6 +204,7 @@ class KafkaSourceCluster implements SourceCluster {
   }
 
   async close(): Promise<void> {
+    this.producer.close()
     await this.#fetcher.close()
     await this.#pool.close()
   }

@@ -85,7 +85,7 @@ export class DestinationNode {
       broker = await local.connect(address)
       const socket = await openWebSocket(this.#server, this.#options, ticket)
       this.#channel.adopt(socket)
-      await relayRequests(socket, broker, { allowsWriteBlock: settings.allowsWriteBlock, logger })
+      await relayRequests(socket, broker, { policy: settings, logger })
     } catch (error) {
       this.#channel.send({ type: 'refused', ticket, reason: messageOf(error) })
       // The node accepts no new connections, for example after a password change. Reconnecting reports the cause.

@@ -7,7 +7,7 @@ import type { BrokerConnection, CallableApi } from '../network/broker-connection
 import { FrameAssembler } from '../network/frame-assembler.ts'
 import { type ParsedHeader, parseRequestHeader, RequestRefused, responsePrefix } from '../network/headers.ts'
 import { unsupportedApiVersionsResponse } from '../network/introduction.ts'
-import { screenRequest } from './request-policy.ts'
+import { type RequestPolicy, screenRequest } from './request-policy.ts'
 
 /** The destination times out if it sees no progress, and it sees only whole messages. */
 const PIECE_BYTES = 64 * 1024
@@ -20,7 +20,7 @@ const CLOSE_REASON_BYTES_MAX = 123
 export async function relayRequests(
   socket: WebSocket,
   broker: BrokerConnection,
-  { allowsWriteBlock, logger }: { readonly allowsWriteBlock: boolean; readonly logger: Logger },
+  { policy, logger }: { readonly policy: RequestPolicy; readonly logger: Logger },
 ): Promise<void> {
   const stream = createWebSocketStream(socket).on('error', () => socket.terminate())
   socket.once('close', () => broker.close())
@@ -31,7 +31,7 @@ export async function relayRequests(
       const body = frame.subarray(header.bodyStart)
       const refusal = header.unsupportedApiVersions
         ? unsupportedApiVersionsResponse(broker.brokerApis)
-        : screenRequest(header, body, allowsWriteBlock)
+        : screenRequest(header, body, policy)
       if (refusal) await respond(socket, header, refusal)
       else {
         const options = { version: header.apiVersion, timeoutMs: RESPONSE_TIMEOUT_MS }

@@ -1,13 +1,17 @@
 /** Decides which Kafka requests of the destination may reach the source cluster. */
 
+import type { OutboundSettings } from '../link/ports/index.ts'
 import { type ParsedHeader, RequestRefused } from '../network/headers.ts'
 import { apiOf } from '../protocol/api-registry.ts'
 import { ErrorCode } from '../protocol/errors.ts'
+import { ProduceRequest, ProduceResponse } from '../protocol/messages/00-produce.ts'
 import { FetchRequest } from '../protocol/messages/01-fetch.ts'
 import { MetadataRequest } from '../protocol/messages/03-metadata.ts'
 import { CreateAclsRequest, CreateAclsResponse } from '../protocol/messages/30-create-acls.ts'
 import { DeleteAclsRequest, DeleteAclsResponse } from '../protocol/messages/31-delete-acls.ts'
 import { sourceApis } from '../source/source-apis.ts'
+
+export type RequestPolicy = Pick<OutboundSettings, 'allowsWriteBlock' | 'allowsProduce'>
 
 const TOPIC = 2
 const TRANSACTIONAL_ID = 5
@@ -26,13 +30,13 @@ function isWriteBlock(
 }
 
 /**
- * Returns undefined if the request may pass, or the error response for an ACL change that may not. Throws for a request
- * that no link sends.
+ * Returns undefined if the request may pass, or the error response for a write that may not. Throws for a request that
+ * no link sends.
  */
 export function screenRequest(
   { apiKey, apiVersion }: Pick<ParsedHeader, 'apiKey' | 'apiVersion'>,
   body: Buffer,
-  allowsWriteBlock: boolean,
+  { allowsWriteBlock, allowsProduce }: RequestPolicy,
 ): Buffer | undefined {
   const name = apiOf(apiKey)?.name ?? `API ${apiKey}`
   const violation = {
@@ -43,6 +47,8 @@ export function screenRequest(
         'To block writes, set tunnel.allow.write.block=true at the source site.',
   }
   switch (name) {
+    case 'Produce':
+      return screenProduce(body, apiVersion, allowsProduce)
     case 'Fetch': {
       // A follower's fetch would advance the high watermark.
       const { replicaId, replicaState } = FetchRequest.decode(body, apiVersion)
@@ -66,6 +72,25 @@ export function screenRequest(
     default:
       return refuseIf(!sourceApis.has(apiKey) || sourceApis.get(apiKey)?.writes === true, name)
   }
+}
+
+function screenProduce(body: Buffer, version: number, isAllowed: boolean): Buffer | undefined {
+  const { acks, transactionalId, topicData } = ProduceRequest.decode(body, version)
+  // A link sends only acks=all. The relay would wait forever for the response to acks=0.
+  refuseIf(acks !== -1 || transactionalId !== null, 'Produce')
+  if (isAllowed) return undefined
+  const violation = {
+    errorCode: ErrorCode.POLICY_VIOLATION,
+    baseOffset: -1n,
+    errorMessage:
+      'The source-initiated link is read-only. To forward records, set tunnel.allow.produce=true at the source site.',
+  }
+  const responses = topicData.map(({ name, topicId, partitionData }) => ({
+    name,
+    topicId,
+    partitionResponses: partitionData.map(({ index }) => ({ index, ...violation })),
+  }))
+  return ProduceResponse.encode({ responses }, version)
 }
 
 function refuseIf(isRefused: boolean, what: string): undefined {

@@ -18,6 +18,7 @@ import type { Clock } from '../../core/clock.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { type Logger, silentLogger } from '../../core/logger.ts'
+import type { ProduceForwarding } from '../../core/produce-forwarding.ts'
 import { randomUuid } from '../../core/uuid.ts'
 import { MemoryFileSystem } from '../../log/fakes/memory-file-system.ts'
 import type { FileSystem } from '../../log/file-system.ts'
@@ -43,6 +44,7 @@ export interface TestNodeOptions {
   readonly clusterId?: string
   readonly file?: ReadonlyMap<string, string>
   readonly writeGate?: WriteGate
+  readonly forwarding?: ProduceForwarding
   readonly authorizer?: Authorizer
   readonly clock?: Clock
   readonly fs?: FileSystem
@@ -137,6 +139,7 @@ export class TestNode {
       sharePartitions,
       ...(options.authorizer ? { authorizer: options.authorizer } : {}),
       ...(options.joined ? { joined: options.joined } : {}),
+      forwarding: options.forwarding,
       settings: brokerSettings(file),
       logDirectory: { path: directory, space: async () => ({ totalBytes: 1000n, usableBytes: 400n }) },
       responseBudget: options.responseBudget ?? new ByteBudget(Number.MAX_SAFE_INTEGER),

@@ -12,8 +12,10 @@
  * queued, so that requests share flushes. The answer waits until the data is durable (acks=1) and below the high
  * watermark (acks=-1). With acks=0 there is no answer; an error then closes the connection, which is the only way to
  * tell. Partitions of transactional records must be in the transaction (transactional-produce.ts).
+ * A mirror whose link forwards takes the batch to its source instead (../forwarding/).
  */
 
+import type { Uuid } from '../../core/uuid.ts'
 import { isInternalTopic } from '../../metadata/topic-names.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { ProduceApi, type ProduceRequest, type ProduceResponse } from '../../protocol/messages/00-produce.ts'
@@ -23,6 +25,7 @@ import type { Partition } from '../../replica/partition.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { allowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
+import type { ClientBatch, ForwardingCall } from '../forwarding/forwarded-produce.ts'
 import { type BrokerContext, CloseConnection, handlerOf, RequestFailure, type RequestOrigin } from '../handler.ts'
 import { type ResolvedTopic, resolveTopic } from '../resolve-topic.ts'
 import { checkTransactions, isTransactionalData, noChecks, type TransactionChecks } from '../transactional-produce.ts'
@@ -47,13 +50,18 @@ export const produce = handlerOf(ProduceApi, {
       data,
       topic: writable(resolveTopic(origin.image, data), data.name),
     }))
+    const { forwardedProduce } = broker
+    const call = forwardedProduce.begin(request, origin)
+    const topicIds = resolved.flatMap(({ topic }) => topic.image?.id ?? [])
+    if (forwardedProduce.isHeld(call, topicIds)) await forwardedProduce.awaitRelease(call, ledBatches(broker, resolved))
     const checks = transactional ? await checkTransactions(broker, origin, { request, topics: resolved }) : noChecks
     const appends = resolved.map(async ({ data, topic }) => {
       const outcomes = await Promise.all(
-        data.partitionData.map(partition => appendOne(broker, { request, origin, topic, partition, checks })),
+        data.partitionData.map(partition => appendOne(broker, { request, origin, topic, partition, checks, call })),
       )
       return { data, topic, outcomes }
     })
+    if (call.blocking.length > 0) await Promise.all(call.blocking)
     // All appends have their place in the queues of their partitions: the disk works for several requests at a time.
     origin.progress.accepted()
     const topics = await Promise.all(appends)
@@ -94,6 +102,28 @@ interface OnePartition {
   readonly topic: ResolvedTopic
   readonly partition: PartitionData
   readonly checks: TransactionChecks
+  readonly call: ForwardingCall
+}
+
+/** The batches of a request for the partitions that this node leads. */
+const ledBatches = (
+  broker: BrokerContext,
+  topics: readonly { data: ProduceRequest['topicData'][number]; topic: ResolvedTopic }[],
+): ClientBatch[] =>
+  topics.flatMap(({ data, topic: { image } }) =>
+    data.partitionData.flatMap(({ index, records }) => {
+      const partition = image && ledPartition(broker, image.id, index)
+      return image && partition && !('errorCode' in partition) ? { topicId: image.id, index, partition, records } : []
+    }),
+  )
+
+function ledPartition(broker: BrokerContext, topicId: Uuid, index: number): Partition | AppendOutcome {
+  try {
+    return broker.replicas.lookup(topicId, index)
+  } catch (error) {
+    if (error instanceof PartitionUnavailable) return failedAppend(error.errorCode, null)
+    throw error
+  }
 }
 
 async function appendOne(broker: BrokerContext, one: OnePartition): Promise<AppendOutcome> {
@@ -105,13 +135,10 @@ async function appendOne(broker: BrokerContext, one: OnePartition): Promise<Appe
     return failedAppend(ErrorCode.INVALID_TOPIC_EXCEPTION, `Cannot append to internal topic ${image.name}`)
   const check = one.checks.get(data)
   if (check && 'errorCode' in check) return check
-  let partition: Partition
-  try {
-    partition = broker.replicas.lookup(image.id, data.index)
-  } catch (error) {
-    if (error instanceof PartitionUnavailable) return failedAppend(error.errorCode, null)
-    throw error
-  }
+  const partition = ledPartition(broker, image.id, data.index)
+  if ('errorCode' in partition) return partition
+  const forwarded = broker.forwardedProduce.append(one.call, { ...data, topicId: image.id, partition })
+  if (forwarded) return await forwarded
   return await appendFromClient(
     partition,
     {

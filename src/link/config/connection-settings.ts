@@ -56,6 +56,7 @@ export function tunnelSettings(configs: LinkConfigs, linkName: string): TunnelSe
     },
     localListener: configs.value('local.listener.name'),
     allowsWriteBlock: configs.must('tunnel.allow.write.block'),
+    allowsProduce: configs.must('tunnel.allow.produce'),
   }
 }
 

@@ -111,8 +111,8 @@ export interface SourceCluster extends SourceGroups {
 
 /** Writes forwarded batches to the leaders of a source. */
 export interface SourceProducer {
-  /** Sends the batch at most once, and only to the topic with this id. Never rejects. */
-  send(topic: Pick<SourceTopic, 'name' | 'topicId'>, batch: ForwardedBatch): Promise<ForwardResult>
+  /** Sends the batch at most once, only to this topic id. `signal` withdraws it until then. Never rejects. */
+  send(topic: Pick<SourceTopic, 'name' | 'topicId'>, batch: ForwardedBatch, signal: AbortSignal): Promise<ForwardResult>
 }
 
 /** The administrative requests that only a cutover sends to a source. Every method rejects with SourceError. */

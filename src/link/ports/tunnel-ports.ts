@@ -14,6 +14,7 @@ export interface OutboundSettings {
   readonly local: SourceConnectionSettings
   readonly localListener: string | undefined
   readonly allowsWriteBlock: boolean
+  readonly allowsProduce: boolean
 }
 
 export type TunnelSettings = OutboundSettings | { readonly direction: 'inbound'; readonly linkName: string }

@@ -1,9 +1,8 @@
 /** Forwards the batches of one mirror on this node: its route, its batches in flight, and the source's refusals. */
-import type { ForwardedBatch, ForwardingRoute, ForwardResult } from '../../core/produce-forwarding.ts'
+import type { ForwardingRoute, ForwardResult } from '../../core/produce-forwarding.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { producerIdAt } from '../../protocol/batches/batch-layout.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import type { SourceProducer } from '../ports/index.ts'
 import { holdsForwarding } from '../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
@@ -16,6 +15,11 @@ export interface ForwardedTopicParts extends Pick<EngineParts, 'desired' | 'cloc
 
 /** How long after a hold the source's brokers may still enforce a write block that was removed. */
 const UNBLOCK_MS = 30_000
+/** Before Kafka 2.8, an idempotent batch also needs IDEMPOTENT_WRITE on the cluster. */
+const DENIALS: ReadonlySet<number> = new Set([
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+])
 const DRAIN_MS = 10_000
 const WARNING_INTERVAL_MS = 60_000
 
@@ -24,7 +28,7 @@ export class ForwardedTopic {
   readonly #parts: ForwardedTopicParts
   readonly #inFlight = new Set<Promise<unknown>>()
   /** Defined while the topic is held. */
-  #held: AbortController | undefined
+  #held: { readonly sinceMs: number; readonly release: AbortController } | undefined
   #releasedMs = Number.NEGATIVE_INFINITY
   /** Defined while the log receives only the source's batches. */
   #following: AbortController | undefined
@@ -36,20 +40,23 @@ export class ForwardedTopic {
   }
 
   route(record: MirrorRecord): ForwardingRoute {
+    const { linkId } = this
     this.update(record)
     if (this.#held) {
       const message = `${this.#subject(record)} is being switched over.`
-      return { kind: 'held', message, released: this.#held.signal }
+      return { kind: 'held', linkId, message, sinceMs: this.#held.sinceMs, released: this.#held.release.signal }
     }
     const runtime = this.#parts.runtime(this.linkId)
     const producer = runtime?.source?.producer
     if (!this.#following || !producer || !runtime.fetches(record.mirrorTopic, record.topicId))
-      return { kind: 'unavailable', message: `${this.#subject(record)} ${whyUnavailable(record, runtime)}.` }
+      return { kind: 'unavailable', linkId, message: `${this.#subject(record)} ${whyUnavailable(record, runtime)}.` }
+    const interrupted = this.#following.signal
+    const topic = { name: record.sourceTopic, topicId: record.sourceTopicId }
     const metricsOf = (partition: number) => runtime.mirror(record.mirrorTopic)?.metrics[partition]
     return {
       kind: 'open',
-      linkId: this.linkId,
-      interrupted: this.#following.signal,
+      linkId,
+      interrupted,
       lagMs: partition => {
         const progress = metricsOf(partition)?.progressAt(this.#parts.clock.monotonicMs())
         return progress?.lagMs ?? progress?.behindMs ?? null
@@ -57,7 +64,7 @@ export class ForwardedTopic {
       send: async batch => {
         const isAnonymous = producerIdAt(batch.records, 0) < 0n
         const count = isAnonymous ? metricsOf(batch.partition)?.traffic.forwarding() : undefined
-        const result = await this.#send(producer, record, batch)
+        const result = await this.#track(record, producer.send(topic, batch, interrupted))
         count?.(result.kind === 'written' ? result.baseOffset : undefined)
         return result
       },
@@ -66,7 +73,8 @@ export class ForwardedTopic {
 
   /** Releases the held requests, and interrupts those that wait for a mirror that no longer follows its source. */
   update(record: MirrorRecord): void {
-    if (holdsForwarding(this.#parts.desired, record)) this.#held ??= new AbortController()
+    if (holdsForwarding(this.#parts.desired, record))
+      this.#held ??= { sinceMs: this.#parts.clock.monotonicMs(), release: new AbortController() }
     else this.#release()
     if (followsSource(record.state) && !record.stopping) this.#following ??= new AbortController()
     else this.#interrupt()
@@ -89,7 +97,7 @@ export class ForwardedTopic {
   #release(): void {
     if (!this.#held) return
     this.#releasedMs = this.#parts.clock.monotonicMs()
-    this.#held.abort()
+    this.#held.release.abort()
     this.#held = undefined
   }
 
@@ -98,8 +106,7 @@ export class ForwardedTopic {
     this.#following = undefined
   }
 
-  async #send(producer: SourceProducer, record: MirrorRecord, batch: ForwardedBatch): Promise<ForwardResult> {
-    const sent = producer.send({ name: record.sourceTopic, topicId: record.sourceTopicId }, batch)
+  async #track(record: MirrorRecord, sent: Promise<ForwardResult>): Promise<ForwardResult> {
     this.#inFlight.add(sent)
     const result = await sent
     this.#inFlight.delete(sent)
@@ -108,7 +115,7 @@ export class ForwardedTopic {
 
   /** An authorization error would tell the producer that its own principal lacks a permission. */
   #explained(record: MirrorRecord, result: Extract<ForwardResult, { kind: 'rejected' }>): ForwardResult {
-    const isDenied = result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    const isDenied = DENIALS.has(result.errorCode)
     if (!isDenied && result.errorCode !== ErrorCode.POLICY_VIOLATION) return result
     const { clock, logger } = this.#parts
     const nowMs = clock.monotonicMs()

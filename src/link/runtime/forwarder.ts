@@ -20,7 +20,7 @@ export class Forwarder implements ProduceForwarding {
   route(topicId: string): ForwardingRoute | undefined {
     const record = this.#isReplayed() ? this.#forwarded(topicId as Uuid) : undefined
     if (!record) return undefined
-    if (this.#isStopped) return { kind: 'unavailable', message: 'This node is shutting down.' }
+    if (this.#isStopped) return { kind: 'unavailable', linkId: record.linkId, message: 'This node is shutting down.' }
     const topic = this.#topics.get(record.topicId) ?? new ForwardedTopic(this.#parts, record.linkId)
     this.#topics.set(record.topicId, topic)
     return topic.route(record)

@@ -209,7 +209,7 @@ async function serveClients({ settings, environment, startup }: Start, of: Clust
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
   })
   const parts = { controller, replicas, producerIds, writeGate, coordinators, responseBudget, joined }
-  const broker = makeBroker({ ...parts, settings, environment, clock, random })
+  const broker = makeBroker({ ...parts, forwarding: engine.forwarding, settings, environment, clock, random })
   const servers = await openListeners({ settings, controller, broker, responseBudget, clock, logger }, startup)
   startup.onStop('delayed fetches', () => replicas.stopWaiting())
   startup.onStop('link engine', () => engine.stop())

@@ -88,7 +88,14 @@ export async function startStandaloneNode(
   const responseBudget = new ByteBudget(settings.responseBytesMax)
   const cluster = { controller, replicas, producerIds, writeGate, clock, random }
   const coordinators = await openCoordinators({ ...cluster, brokerId: nodeId, file, logger }, startup)
-  const broker = makeBroker({ ...cluster, settings, environment, coordinators, responseBudget })
+  const broker = makeBroker({
+    ...cluster,
+    settings,
+    environment,
+    coordinators,
+    responseBudget,
+    forwarding: engine.forwarding,
+  })
   await controller.subscribe(destination)
   const servers = await openListeners({ settings, controller, broker, responseBudget, clock, logger }, startup)
   // Before the listeners: members that wait for their group are answered, or each would hold its connection open.

@@ -7,6 +7,7 @@ import {
   attributeBit,
   attributesAt,
   maxTimestampAt,
+  producerIdAt,
   sizeAt,
   stampBaseOffset,
   stampLeaderEpoch,
@@ -17,6 +18,8 @@ import { computeCrc } from './verify-batch.ts'
 export interface Restamp {
   readonly baseOffset?: number
   readonly leaderEpoch?: number
+  /** Recomputes the CRC if it differs. */
+  readonly producerId?: bigint
   /** Sets the max timestamp and its type; recomputes the CRC if that changes a byte. */
   readonly maxTimestamp?: { readonly timestamp: bigint; readonly type: 'create' | 'append' }
 }
@@ -25,7 +28,14 @@ export interface Restamp {
 export function restampBatch(buffer: Buffer, position: number, change: Restamp): void {
   if (change.baseOffset !== undefined) stampBaseOffset(buffer, position, change.baseOffset)
   if (change.leaderEpoch !== undefined) stampLeaderEpoch(buffer, position, change.leaderEpoch)
+  if (change.producerId !== undefined) stampProducerId(buffer, position, change.producerId)
   if (change.maxTimestamp !== undefined) stampMaxTimestamp(buffer, position, change.maxTimestamp)
+}
+
+function stampProducerId(buffer: Buffer, position: number, producerId: bigint): void {
+  if (producerIdAt(buffer, position) === producerId) return
+  buffer.writeBigInt64BE(producerId, position + at.producerId)
+  buffer.writeUInt32BE(computeCrc(buffer, position, sizeAt(buffer, position)), position + at.crc)
 }
 
 function stampMaxTimestamp(

@@ -1,0 +1,129 @@
+/** Takes one batch to the source and, if its acknowledgment depends on that, back into the mirror. */
+import { onAbort } from '../../core/abort.ts'
+import type { Clock } from '../../core/clock.ts'
+import type { ForwardResult } from '../../core/produce-forwarding.ts'
+import type { BatchHeader } from '../../protocol/batches/batch-header.ts'
+import { hasProducerId } from '../../protocol/batches/batch-header.ts'
+import { ErrorCode, errorName, errorOf } from '../../protocol/errors.ts'
+import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
+import type { Partition } from '../../replica/partition.ts'
+
+export interface Flight {
+  readonly partition: Partition
+  /** With the source's producer id. */
+  readonly header: BatchHeader
+  readonly waitsForMirror: boolean
+  readonly interrupted: AbortSignal
+  /** The monotonic time of the response at the latest. */
+  readonly untilMs: number
+  readonly clock: Clock
+  /** Called if the source has the batch, but the high watermark has not reached `endOffset` in time. */
+  readonly onMirrorLate: (endOffset: number) => void
+}
+
+/** Clients retry this error, and know that nothing was written. */
+export const notForwarded = (message: string): AppendOutcome => failedAppend(ErrorCode.NOT_ENOUGH_REPLICAS, message)
+
+/** Clients retry this error, and know that the batch may have been written. */
+const uncertain = (message: string): AppendOutcome => failedAppend(ErrorCode.REQUEST_TIMED_OUT, message)
+
+const moved = ({ name }: Partition): AppendOutcome =>
+  failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, `This node no longer mirrors ${name}.`)
+
+/** Call it in the turn in which the batch is sent. Never rejects. */
+export async function outcomeOfFlight(flight: Flight, sent: Promise<ForwardResult>): Promise<AppendOutcome> {
+  const { partition, header } = flight
+  const endBefore = partition.log.logEndOffset
+  const result = await within(flight, sent)
+  // A promote waits only for the batches of the current leader.
+  if (result === 'interrupted' || partition.unavailable) return moved(partition)
+  if (result === 'timeout') return uncertain('The source has not responded in time.')
+  if (result.kind === 'unsent') return notForwarded(result.message)
+  if (result.kind !== 'written' && result.kind !== 'rejected') return uncertain(result.message)
+  if (result.kind === 'rejected') return await rejection(flight, result)
+  const { baseOffset, logAppendTimeMs } = result
+  // The mirror has other records at an offset that the source has issued twice.
+  if (baseOffset < endBefore && (producerEnd(flight) ?? -1) < baseOffset + header.recordCount)
+    return uncertain(`The source has lost records that the mirror ${partition.name} has.`)
+  return await acknowledgment(flight, { baseOffset, logAppendTimeMs })
+}
+
+/** The outcome of a batch that the source has at `baseOffset`. Never rejects. */
+export async function acknowledgment(
+  flight: Flight,
+  written: Pick<AppendOutcome, 'baseOffset' | 'logAppendTimeMs'>,
+): Promise<AppendOutcome> {
+  const { partition, header, waitsForMirror } = flight
+  const failure = waitsForMirror ? await awaitMirror(flight, written.baseOffset + header.recordCount) : undefined
+  const { logStartOffset } = partition.log
+  return failure ?? { errorCode: ErrorCode.NONE, errorMessage: null, recordErrors: [], ...written, logStartOffset }
+}
+
+async function rejection(flight: Flight, result: Extract<ForwardResult, { kind: 'rejected' }>): Promise<AppendOutcome> {
+  const { errorCode, message, recordErrors } = result
+  if (errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
+    // Clients count this error as an acknowledgment, so the mirror must have the batch.
+    const endOffset = producerEnd(flight)
+    const failure =
+      endOffset === undefined
+        ? uncertain('The source reports a duplicate that is not mirrored yet.')
+        : await awaitMirror(flight, endOffset)
+    if (failure) return failure
+  }
+  // An error about the source's leaders, topic ids or disks would mislead a client of this cluster.
+  if (errorOf(errorCode)?.retriable && !ABOUT_THE_BATCH.has(errorCode))
+    return uncertain(`The source returned ${errorName(errorCode)}.`)
+  return { ...failedAppend(errorCode, message, recordErrors), logStartOffset: flight.partition.log.logStartOffset }
+}
+
+const ABOUT_THE_BATCH: ReadonlySet<number> = new Set([
+  ErrorCode.CORRUPT_MESSAGE,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+])
+
+/** The offset after the producer's last mirrored batch, if that is this batch or a later one. */
+function producerEnd({ partition, header }: Flight): number | undefined {
+  const entry = hasProducerId(header) ? partition.log.producer(header.producerId) : undefined
+  const last = entry?.producerEpoch === header.producerEpoch ? entry.lastBatch : undefined
+  if (!last) return undefined
+  const isAtOrAfter = ((last.lastSequence - header.baseSequence) & 0x7fff_ffff) < 2 ** 30
+  return isAtOrAfter ? last.lastOffset + 1 : undefined
+}
+
+/** Undefined once a failover can no longer lose the records below `endOffset`. */
+async function awaitMirror(flight: Flight, endOffset: number): Promise<AppendOutcome | undefined> {
+  const { partition, clock, interrupted } = flight
+  if (interrupted.aborted) return moved(partition)
+  // After the interruption, markers and local records raise the high watermark too.
+  let isMirrored = true
+  const missed = Promise.withResolvers<'gone'>()
+  const forget = onAbort(interrupted, () => {
+    isMirrored = partition.log.logEndOffset >= endOffset
+    if (!isMirrored) missed.resolve('gone')
+  })
+  const timeoutMs = Math.max(0, flight.untilMs - clock.monotonicMs())
+  const result = await Promise.race([partition.reachHighWatermark(endOffset, { timeoutMs, clock }), missed.promise])
+  forget()
+  if (result === 'gone' || !isMirrored) return moved(partition)
+  if (result === 'timeout') {
+    flight.onMirrorLate(endOffset)
+    return uncertain(partition.commitBlocker ?? `The source has the records, but the mirror ${partition.name} lags.`)
+  }
+  if (partition.assignment.replicas.length > 1) return undefined
+  return await partition.log.flush().then(
+    () => undefined,
+    () => uncertain(`The source has the records, but the mirror ${partition.name} cannot be flushed.`),
+  )
+}
+
+function within<T>({ clock, untilMs, interrupted }: Flight, work: Promise<T>): Promise<T | 'timeout' | 'interrupted'> {
+  const { promise, resolve } = Promise.withResolvers<T | 'timeout' | 'interrupted'>()
+  const timer = clock.after(Math.max(0, untilMs - clock.monotonicMs()), () => resolve('timeout'))
+  const forget = onAbort(interrupted, () => resolve('interrupted'))
+  void work.then(resolve)
+  return promise.finally(() => {
+    timer.cancel()
+    forget()
+  })
+}

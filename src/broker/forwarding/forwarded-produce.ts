@@ -1,0 +1,224 @@
+/** Decides what becomes of a client's batch for a mirror whose link forwards. The Produce handler calls it. */
+import { onAbort } from '../../core/abort.ts'
+import type { Clock } from '../../core/clock.ts'
+import type { ForwardingRoute, OpenRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
+import type { ClientContext } from '../../network/request-handler.ts'
+import { type BatchHeader, hasProducerId, isTransactional } from '../../protocol/batches/batch-header.ts'
+import { leaderEpochAt } from '../../protocol/batches/batch-layout.ts'
+import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
+import { ClientAppendError } from '../../replica/client-append-error.ts'
+import type { Partition } from '../../replica/partition.ts'
+import { intactClientBatch } from '../../replica/validate-client-batch.ts'
+import { FirstBatches } from './first-batches.ts'
+import { acknowledgment, type Flight, notForwarded, outcomeOfFlight } from './forward-batch.ts'
+import { ForwardingClients } from './forwarding-clients.ts'
+
+/** One Produce request. */
+export interface ForwardingCall {
+  readonly client: ClientContext
+  readonly acks: number
+  readonly version: number
+  /** The monotonic time of the response at the latest. */
+  readonly untilMs: number
+  /** The outcomes that must be known before the connection's next request begins. */
+  readonly blocking: Promise<unknown>[]
+}
+
+export interface ClientBatch {
+  readonly topicId: string
+  readonly index: number
+  readonly partition: Partition
+  readonly records: Buffer | null
+}
+
+type IntactBatch = ClientBatch & ReturnType<typeof intactClientBatch>
+
+/** Clients time out after the request's timeout too, and would close the connection before they see the error. */
+const TIMEOUT_SHARE = 0.9
+/** Kafka applies the timeout only to acks=all, so other requests may have an arbitrary one. */
+const WAIT_MS_MIN = 5000
+/** How long a source or a mirror may delay the other topics of a connection. */
+const SHARED_WAIT_MS = 2000
+/** The same for a hold, which lasts about 3 seconds in a large cutover. */
+const SHARED_HOLD_MS = 5000
+/** How long a late mirror is remembered. A source that has lost records may never reach that offset again. */
+const LATE_MIRROR_MS = 30_000
+/** Per link. Above half of it, connections stop pipelining. */
+const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024
+/** Marks a forwarded batch. Clients send -1 or 0, the CRC does not cover the field, and the leader overwrites it. */
+const FORWARDED_LEADER_EPOCH = -2
+
+export class ForwardedProduce {
+  readonly #port: ProduceForwarding
+  readonly #clock: Clock
+  readonly #clients: ForwardingClients
+  readonly #firstBatches: FirstBatches
+  /** By link id. */
+  readonly #inFlightBytes = new Map<string, number>()
+  readonly #lateMirrors = new WeakMap<Partition, { endOffset: number; sinceMs: number; untilMs: number }>()
+
+  constructor(port: ProduceForwarding, clock: Clock) {
+    this.#port = port
+    this.#clock = clock
+    this.#clients = new ForwardingClients(clock)
+    this.#firstBatches = new FirstBatches(clock)
+  }
+
+  begin(request: { acks: number; timeoutMs: number }, origin: { client: ClientContext; version: number }) {
+    const { acks, timeoutMs } = request
+    const waitMs = Math.max(timeoutMs * TIMEOUT_SHARE, acks === -1 ? 0 : WAIT_MS_MIN)
+    const untilMs = this.#clock.monotonicMs() + waitMs
+    return { client: origin.client, version: origin.version, acks, untilMs, blocking: [] } as ForwardingCall
+  }
+
+  /** Notes the topics of a request, and returns true if one of them is held. */
+  isHeld(call: ForwardingCall, topicIds: readonly string[]): boolean {
+    const routes = topicIds.map(topicId => this.#port.route(topicId))
+    for (const route of routes) this.#clients.wrote(call.client, route?.linkId)
+    return routes.some(route => route?.kind === 'held')
+  }
+
+  /**
+   * Waits until none of these partitions is held on this node, or the time is up. The connection begins no other request
+   * meanwhile, so its batches keep their order whether they then go to the source or to the local log.
+   */
+  async awaitRelease(call: ForwardingCall, batches: readonly ClientBatch[]): Promise<void> {
+    const { isShared } = this.#clients.of(call.client)
+    // A client that expects no response may close its connection right after the request.
+    const gone = call.acks === 0 ? undefined : call.client.signal
+    for (const { topicId, partition } of batches)
+      for (let route = this.#port.route(topicId); route?.kind === 'held'; route = this.#port.route(topicId)) {
+        const untilMs = isShared ? Math.min(call.untilMs, route.sinceMs + SHARED_HOLD_MS) : call.untilMs
+        const waitMs = untilMs - this.#clock.monotonicMs()
+        if (waitMs <= 0 || gone?.aborted || partition.unavailable) break
+        const { promise, resolve } = Promise.withResolvers<void>()
+        const timer = this.#clock.after(waitMs, resolve)
+        const watches = [
+          onAbort(route.released, resolve),
+          onAbort(gone, resolve),
+          partition.watch(() => partition.unavailable && resolve()),
+        ]
+        await promise
+        timer.cancel()
+        for (const forget of watches) forget()
+      }
+  }
+
+  /** Undefined if the batch is for the local log. It takes its place in the order in the calling turn. */
+  append(call: ForwardingCall, given: ClientBatch): AppendOutcome | Promise<AppendOutcome> | undefined {
+    const route = this.#port.route(given.topicId)
+    if (!route && this.#firstBatches.isEmpty) return undefined
+    try {
+      const batch = { ...given, ...intactClientBatch(given.records, call.version) }
+      return route ? this.#route(call, batch, route) : this.#admitLocal(batch)
+    } catch (error) {
+      if (!(error instanceof ClientAppendError)) throw error
+      return route && failedAppend(error.errorCode, error.message)
+    }
+  }
+
+  /** A first batch may have failed just before the topic became writable. */
+  #admitLocal(batch: IntactBatch): AppendOutcome | undefined {
+    const { partition, header } = batch
+    const isKnown = partition.log.producer(header.producerId)?.producerEpoch === header.producerEpoch
+    if (!isKnown && this.#firstBatches.isBehindFirst(keyOf(batch), header)) return behindFirst
+    this.#firstBatches.forget(keyOf(batch), header)
+    return undefined
+  }
+
+  #route(call: ForwardingCall, batch: IntactBatch, route: ForwardingRoute): AppendOutcome | Promise<AppendOutcome> {
+    const { partition, header } = batch
+    const isIdempotent = hasProducerId(header)
+    const producerId = isIdempotent ? forwardedProducerId(batch.topicId, header.producerId) : header.producerId
+    const refusal = route.kind === 'held' ? undefined : whyNeverForwarded(batch, producerId)
+    if (refusal) return failedAppend(ErrorCode.POLICY_VIOLATION, `${partition.name} is a mirror. ${refusal}`)
+    const isFirst = isIdempotent && (producerId === undefined || !partition.log.producer(producerId))
+    if (isFirst && this.#firstBatches.isBehindFirst(keyOf(batch), header)) return behindFirst
+    if (isFirst) this.#firstBatches.attempt(keyOf(batch), header)
+    else if (!this.#firstBatches.isEmpty) this.#firstBatches.forget(keyOf(batch), header)
+    if (route.kind === 'unavailable') return notForwarded(route.message)
+    if (route.kind === 'held') return failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, route.message)
+    const outcome = this.#forward(call, { ...batch, header: { ...header, producerId: producerId ?? -1n } }, route)
+    if (!isFirst) return outcome
+    const settled = outcome.then(result => {
+      if (result.errorCode === ErrorCode.NONE) this.#firstBatches.forget(keyOf(batch), header)
+      return result
+    })
+    call.blocking.push(settled)
+    return settled
+  }
+
+  async #forward(call: ForwardingCall, batch: IntactBatch, route: OpenRoute): Promise<AppendOutcome> {
+    const { partition, header, bytes } = batch
+    const { sender, isShared } = this.#clients.of(call.client)
+    const nowMs = this.#clock.monotonicMs()
+    const timeoutMs = Math.max(0, call.untilMs - nowMs)
+    const sendWithinMs = isShared ? Math.min(timeoutMs, SHARED_WAIT_MS) : timeoutMs
+    const isIdempotent = hasProducerId(header)
+    const flight: Flight = {
+      partition,
+      header,
+      // After a failover, the producer's next sequence number must follow the last one that the mirror has.
+      waitsForMirror: isIdempotent || call.acks === -1,
+      interrupted: route.interrupted,
+      // An early error would duplicate a batch that is not idempotent.
+      untilMs: nowMs + (isIdempotent ? sendWithinMs : timeoutMs),
+      clock: this.#clock,
+      onMirrorLate: endOffset => {
+        const untilMs = this.#clock.monotonicMs() + LATE_MIRROR_MS
+        this.#lateMirrors.set(partition, { endOffset, sinceMs: nowMs, untilMs })
+      },
+    }
+    // This lets a producer make progress although every first attempt times out.
+    const known = partition.log.checkProducer(header)
+    if (known.kind === 'duplicate')
+      return await acknowledgment(flight, { baseOffset: known.baseOffset, logAppendTimeMs: known.timestamp })
+    const blocker = flight.waitsForMirror ? this.#mirrorBlocker(batch, route, sendWithinMs) : undefined
+    if (blocker) return notForwarded(`The records were not forwarded: ${blocker}.`)
+    const usedBytes = this.#inFlightBytes.get(route.linkId) ?? 0
+    if (usedBytes >= IN_FLIGHT_BYTES_MAX) return notForwarded('The link has too many forwarded records in flight.')
+    restampBatch(bytes, 0, { leaderEpoch: FORWARDED_LEADER_EPOCH, producerId: header.producerId })
+    const sent = route.send({ partition: batch.index, records: bytes, timeoutMs, sendWithinMs, sender })
+    const outcome = outcomeOfFlight(flight, sent)
+    this.#count(route.linkId, bytes.length)
+    void Promise.all([sent, outcome]).then(() => this.#count(route.linkId, -bytes.length))
+    if (usedBytes >= IN_FLIGHT_BYTES_MAX / 2) call.blocking.push(outcome)
+    return await outcome
+  }
+
+  /** Why the mirror would not get the batch in time. Each retry would then leave another copy at the source. */
+  #mirrorBlocker({ partition, index }: ClientBatch, route: OpenRoute, waitMs: number): string | undefined {
+    const nowMs = this.#clock.monotonicMs()
+    const late = this.#lateMirrors.get(partition)
+    const isLate = late !== undefined && nowMs < late.untilMs && partition.highWatermark < late.endOffset
+    const lagMs = Math.max(route.lagMs(index) ?? 0, isLate ? nowMs - late.sinceMs : 0)
+    if (lagMs > 0 && lagMs >= waitMs) return `the mirror ${partition.name} lags by ${Math.round(lagMs)} ms`
+    return partition.commitBlocker
+  }
+
+  #count(linkId: string, bytes: number): void {
+    const total = (this.#inFlightBytes.get(linkId) ?? 0) + bytes
+    if (total > 0) this.#inFlightBytes.set(linkId, total)
+    else this.#inFlightBytes.delete(linkId)
+  }
+}
+
+const behindFirst = notForwarded("The records were not written, because the producer's previous batch has failed.")
+
+const keyOf = ({ topicId, index }: ClientBatch): string => `${topicId}/${index}`
+
+function whyNeverForwarded(
+  { bytes, header }: { bytes: Buffer; header: BatchHeader },
+  sourceProducerId: bigint | undefined,
+): string | undefined {
+  if (isTransactional(header))
+    return 'Transactions are not forwarded. Keep this producer on the source until the topic is promoted or failed over.'
+  // Mirrors that form a loop would pass the batch around forever.
+  if (leaderEpochAt(bytes, 0) === FORWARDED_LEADER_EPOCH)
+    return 'Records that another link has forwarded are not forwarded again. Write to this cluster or to its source.'
+  if (sourceProducerId !== undefined) return undefined
+  return `Producer id ${header.producerId} is too large to forward. Keep this producer on the source until the cutover.`
+}
