@@ -12,9 +12,8 @@ import type { CutoverData } from '../../../src/rest/schemas/cutover.ts'
 import { javaProperties } from '../../support/clients/client-security.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
-import { ForwardingLoad } from '../../support/forwarding/forwarding-load.ts'
+import { ForwardingLoad, readNumbered } from '../../support/forwarding/forwarding-load.ts'
 import { type ForwardingSite, startForwardingSite } from '../../support/forwarding/forwarding-site.ts'
-import type { NumberedRecord } from '../../support/forwarding/ledger-check.ts'
 import { installedPackage } from '../../support/installed-package.ts'
 import { siteDefaults } from '../../support/kafka/cluster.ts'
 import { Opened } from '../../support/opened.ts'
@@ -47,12 +46,6 @@ function proof(name: string, body: () => Promise<void>): void {
     body().catch(cause => {
       throw new Error(site.nodes.map(({ output }) => output.slice(-4000)).join('\n---\n'), { cause })
     }),
-  )
-}
-
-async function read(side: TopicSide, topic: string): Promise<NumberedRecord[][]> {
-  return Object.values(await side.consume(topic, { content: true })).map(({ records }) =>
-    records.map(row => ({ offset: row[0], name: String(row[6]), number: Number(row[7]) })),
   )
 }
 
@@ -122,7 +115,7 @@ proof("the intended size limit and an operator's DENY apply, and transactions ar
   await ofSize(500_000)
   await rejects(ofSize(2_000_000), /RecordTooLarge/)
   const transaction = { id: 'early', end: 'commit' } as const
-  await rejects(here.produce(GUARDED, { ...ONE_RECORD, transaction }), /[Tt]ransactional.*(promote|cutover)/)
+  await rejects(here.produce(GUARDED, { ...ONE_RECORD, transaction }), /Transactions are not forwarded.*promoted/)
   await grant(cluster, here, [DENY])
   await eventually(() => rejects(application.produce(GUARDED, ONE_RECORD), /TopicAuthorization/))
 })
@@ -133,14 +126,14 @@ proof('every client writes through the mirrors, beside a producer at the source'
   load = await ForwardingLoad.start(opened, {
     ...place,
     topics: [MIGRATED, FAILED_OVER],
-    read: topic => read(here, topic),
+    read: topic => readNumbered(here, topic),
   })
   await load.progress()
   const { first } = await there.produce(MIGRATED, ONE_RECORD)
   await load.check()
-  const mirrored = await read(here, MIGRATED)
+  const mirrored = await readNumbered(here, MIGRATED)
   equal(mirrored[0]?.find(({ offset }) => offset === first[0])?.name, 'single')
-  for (const [partition, records] of (await read(there, MIGRATED)).entries())
+  for (const [partition, records] of (await readNumbered(there, MIGRATED)).entries())
     deepEqual(records.slice(0, mirrored[partition]?.length), mirrored[partition])
 })
 
@@ -164,6 +157,9 @@ proof("the producers continue when the source's leaders change", async () => {
 })
 
 proof('a cutover that is rolled back resumes forwarding', async () => {
+  // Only a recent direct write keeps the cutover in its quiet period, with the forwarded requests held.
+  await site.there.produce(MIGRATED, ONE_RECORD)
+  await load.progress()
   await beginCutover({ quiet_period_ms: 60_000 })
   await cutoverIn('DRAINING')
   await cutover('DELETE')
@@ -199,7 +195,7 @@ proof('the promoted topics are compacted, and the producers continue while the b
       'segment.ms': '2000',
     })
     const compacted = async () => {
-      for (const [partition, records] of (await read(here, topic)).entries()) {
+      for (const [partition, records] of (await readNumbered(here, topic)).entries()) {
         const keys = records.filter(({ offset }) => offset < (ends[partition] ?? 0)).map(({ name }) => name)
         equal(keys.length, new Set(keys).size, `${topic}-${partition} is not compacted`)
       }

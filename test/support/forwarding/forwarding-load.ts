@@ -16,6 +16,7 @@ import { eventually } from '../eventually.ts'
 import { quickJvm } from '../kafka/class-archive.ts'
 import { kafkaJars } from '../kafka/jars.ts'
 import type { Opened } from '../opened.ts'
+import type { TopicSide } from '../scenarios/topic-side.ts'
 import { firstOutOfSequence, missingRecords, type NumberedRecord, type ProducerSpec } from './ledger-check.ts'
 
 export const PARTITIONS = 3
@@ -29,7 +30,7 @@ export interface LoadPlan {
   readonly periodMs: number
   /** Values are padded with spaces, because some clients send a batch uncompressed if that is smaller. */
   readonly valueBytes: number
-  /** The client's own form of the credentials. */
+  /** The credentials and other settings, in the client's own form. */
   readonly properties: object
   readonly producers: readonly ProducerSpec[]
 }
@@ -75,6 +76,8 @@ export interface LoadOptions extends ClientPlace {
   /** Reads all partitions of a topic at the destination. */
   readonly read: (topic: string) => Promise<readonly (readonly NumberedRecord[])[]>
   readonly clients?: readonly ClientName[]
+  /** Further properties, in the form of the chosen clients. */
+  readonly properties?: Readonly<Record<string, string>>
 }
 
 interface Running {
@@ -98,6 +101,13 @@ const specsOf = (client: ClientName): ProducerSpec[] =>
 const lastNumber = (records: readonly NumberedRecord[], { name }: ProducerSpec): number =>
   records.reduce((last, record) => (record.name === name ? Math.max(last, record.number) : last), -1)
 
+/** The records of a topic, by partition. */
+export async function readNumbered(side: TopicSide, topic: string): Promise<NumberedRecord[][]> {
+  return Object.values(await side.consume(topic, { content: true })).map(({ records }) =>
+    records.map(row => ({ offset: row[0], name: String(row[6]), number: Number(row[7]) })),
+  )
+}
+
 export class ForwardingLoad {
   readonly #options: LoadOptions
   readonly #running: readonly Running[]
@@ -118,7 +128,14 @@ export class ForwardingLoad {
       const client: Client = CLIENTS[name]
       const pace = { burst: 2, periodMs: 500, valueBytes: 100 }
       const ledger = join(folder, name)
-      const plan = { bootstrap, ledger, topics, ...pace, properties: client.properties(auth), producers: specsOf(name) }
+      const plan = {
+        bootstrap,
+        ledger,
+        topics,
+        ...pace,
+        properties: { ...client.properties(auth), ...options.properties },
+        producers: specsOf(name),
+      }
       await writeFile(ledger, '')
       const [command, ...args] = await client.command()
       const child = await startProcess(command, [...args, JSON.stringify(plan)])

@@ -1,0 +1,102 @@
+/** A mirror's write fence follows whether its link forwards, and the intended compression survives every change. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
+import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+
+const COMPRESSION = 'compression.type'
+const FORWARDS = { [FORWARDING_KEY]: 'true' }
+
+async function joined(): Promise<EngineFixture> {
+  const fixture = new EngineFixture()
+  fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+  fixture.cluster.defaultConfigs.set(COMPRESSION, 'producer')
+  await fixture.start()
+  return fixture
+}
+
+async function mirrored(configs: Record<string, string>, intended?: string) {
+  const fixture = await joined()
+  await fixture.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink: true })
+  fixture.source.addTopic('orders', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('orders', intended ? { [COMPRESSION]: intended } : {}))
+  await fixture.mirrorAll()
+  const topic = fixture.cluster.topicNamed('orders')
+  ok(topic)
+  const forward = async (isOn: boolean) => {
+    await fixture.engine.alterLinkConfigs(
+      'west',
+      [{ name: FORWARDING_KEY, operation: 'SET' as const, value: String(isOn) }],
+      {
+        validateOnly: false,
+      },
+    )
+    await fixture.settle()
+  }
+  /** The kind of fence, the topic's compression, and the intended one while that is overridden. */
+  const standing = () => {
+    const { fences } = fixture.engine
+    return [
+      fences.kindOf(topic.topicId),
+      topic.configs.get(COMPRESSION),
+      fences.trueConfigs(topic.topicId)?.get(COMPRESSION),
+    ]
+  }
+  return { fixture, forward, standing }
+}
+
+test('a new mirror of a link that forwards gets its fence, and a failover removes it', async () => {
+  const { fixture, standing } = await mirrored(FORWARDS)
+  deepEqual(standing(), ['forwarding', 'gzip', null])
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+  await fixture.settle()
+  deepEqual(standing(), ['standard', undefined, undefined])
+  await fixture.engine.stop()
+})
+
+test('a change in either direction completes after a crash at any side effect', async () => {
+  for (const isOn of [true, false])
+    for (const side of ['before', 'after'] as const)
+      for (let at = 0, wasKilled = true; wasKilled; at++) {
+        const { fixture, forward, standing } = await mirrored(isOn ? {} : FORWARDS, 'zstd')
+        fixture.process.planCrash({ at, side })
+        await forward(isOn).catch(() => {})
+        wasKilled = fixture.process.killed
+        await fixture.start()
+        await forward(isOn)
+        deepEqual(standing(), isOn ? ['forwarding', 'gzip', 'zstd'] : ['standard', 'zstd', undefined], `${side} ${at}`)
+        await fixture.engine.stop()
+      }
+})
+
+test("ACL sync brings a producer's WRITE grant while the link forwards", async () => {
+  const filters = '{"aclFilters":[{"resourceFilter":{"resourceType":"topic"}}]}'
+  const { fixture } = await mirrored({ ...FORWARDS, 'acl.sync.enable': 'true', 'acl.filters': filters })
+  const topic = { resourceType: 2, resourceName: 'orders', patternType: 3 }
+  const grant = { ...topic, principal: 'User:app', host: '*', operation: 4, permissionType: 3 }
+  fixture.source.acls = { kind: 'acls', acls: [grant] }
+  await fixture.clock.advance(5000)
+  await fixture.settle()
+  deepEqual(fixture.cluster.acls.kind === 'acls' && fixture.cluster.acls.acls, [grant])
+  await fixture.engine.stop()
+})
+
+test('the preflight and a change of the link warn of what would interrupt forwarded producers', async () => {
+  const fixture = await joined()
+  fixture.cluster.fence.forwardingRisks = ['There is no standby.']
+  const readsOnly = {
+    'acl.sync.enable': 'true',
+    'acl.filters': '{"aclFilters":[{"accessFilter":{"operation":"read"}}]}',
+  }
+  const properties = async (configs: Record<string, string>) =>
+    (await fixture.engine.preflightLink(linkRequest('west', configs))).find(({ name }) => name === 'PROPERTIES')
+  equal((await properties(readsOnly))?.state, 'PASSED')
+  equal((await properties(FORWARDS))?.message, 'There is no standby.')
+  match(String((await properties({ ...FORWARDS, ...readsOnly }))?.message), /selects no WRITE grant/)
+  await fixture.engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: true })
+  const enable = [{ name: FORWARDING_KEY, operation: 'SET' as const, value: 'true' }]
+  deepEqual((await fixture.engine.alterLinkConfigs('west', enable, { validateOnly: true })).warnings, [
+    'There is no standby.',
+  ])
+  await fixture.engine.stop()
+})
