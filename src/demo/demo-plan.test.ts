@@ -16,6 +16,12 @@ test('without options the demo is live, with --once it is 200 000 records', () =
   deepStrictEqual(planDemo(options({ once: true, records: 7 })), { kind: 'once', records: 7 })
 })
 
+test('--cutover takes no other option', () => {
+  deepStrictEqual(planDemo(options({ cutover: true })), { kind: 'cutover' })
+  for (const other of [{ once: true }, { source: 'a:1', topic: 'T' }])
+    throws(() => planDemo(options({ cutover: true, ...other })), DemoUsageError)
+})
+
 test('a source with a topic is followed', () => {
   deepStrictEqual(planDemo(options({ source: '127.0.0.1:9092', topic: 'T' })), {
     kind: 'follow',

@@ -3,6 +3,7 @@
 /** As given on the command line. */
 export interface DemoOptions {
   readonly once: boolean
+  readonly cutover?: boolean
   /** `host:port`, or several separated by commas. */
   readonly source: string | undefined
   readonly topic: string | undefined
@@ -15,6 +16,8 @@ export type DemoPlan =
   | { readonly kind: 'live' }
   /** Two nodes, so many records, the source killed, failover, comparison, end. */
   | { readonly kind: 'once'; readonly records: number }
+  /** Two nodes, and producers that run through a cutover. */
+  | { readonly kind: 'cutover' }
   /** One node that mirrors a topic of somebody's own Kafka, a live table until Ctrl-C. */
   | { readonly kind: 'follow'; readonly bootstrap: string; readonly topic: string }
 
@@ -33,6 +36,10 @@ const ADDRESS = /^(\[[0-9a-fA-F:]+\]|[^\s:/[\],]+):(\d{1,5})$/
 /** Throws DemoUsageError. */
 export function planDemo(options: DemoOptions): DemoPlan {
   const { once, source, topic, records = RECORDS_DEFAULT } = options
+  if (options.cutover) {
+    if (!once && source === undefined && topic === undefined) return { kind: 'cutover' }
+    throw new DemoUsageError('--cutover cannot be combined with --once, --source or --topic')
+  }
   if (once && (source !== undefined || topic !== undefined))
     throw new DemoUsageError(
       '--once kills its source to compare both sides and cannot be combined with --source or --topic',

@@ -1,5 +1,6 @@
 /** `lockstep demo`: chooses the demo; called by bin/lockstep. */
 import { RestFailure } from '../admin/rest-failure.ts'
+import { playCutover } from './cutover-demo.ts'
 import { type DemoOptions, type DemoPlan, DemoUsageError, planDemo } from './demo-plan.ts'
 import type { DemoStage } from './demo-stage.ts'
 import { playFollow } from './follow-demo.ts'
@@ -22,7 +23,7 @@ export async function runDemo(options: DemoOptions, io: DemoIo): Promise<number>
   }
   return await perform(io, {
     entry: process.argv[1] ?? '',
-    endless: plan.kind !== 'once',
+    endless: plan.kind === 'live' || plan.kind === 'follow',
     // Somebody else's Kafka that cannot be mirrored explains itself; for anything else the logs may tell why.
     explainsItself: error => plan.kind === 'follow' && error instanceof RestFailure && error.status < 500,
     play: stage => play(stage, plan),
@@ -34,6 +35,8 @@ async function play(stage: DemoStage, plan: DemoPlan): Promise<string | undefine
   switch (plan.kind) {
     case 'once':
       return playOnce(stage, plan.records)
+    case 'cutover':
+      return playCutover(stage)
     case 'live':
       await playLive(stage)
       return undefined

@@ -7,6 +7,7 @@ import { silentLogger } from '../core/logger.ts'
 import { offsetFromWire } from '../core/offset.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { ProduceApi } from '../protocol/messages/00-produce.ts'
+import { InitProducerIdApi } from '../protocol/messages/22-init-producer-id.ts'
 
 const FETCH_BYTES = 4 * 1024 * 1024
 const ACKS_ALL = -1
@@ -42,6 +43,12 @@ export class TopicClient {
       await client.close()
       throw error
     }
+  }
+
+  async initProducerId(): Promise<{ producerId: bigint; producerEpoch: number }> {
+    const { response } = await this.#leader.send(InitProducerIdApi, { transactionalId: null, transactionTimeoutMs: 0 })
+    const { producerId, producerEpoch } = checked('InitProducerId', response)
+    return { producerId, producerEpoch }
   }
 
   /** Appends with acks=all, and returns the base offset in each partition. Several calls may be in flight. */

@@ -135,3 +135,10 @@ test('it runs two nodes, and its command line makes a topic, a link and a mirror
   }
   for (const { node } of [west, east]) match(node.output(), /"msg":"stopped"/)
 })
+
+test('its demo runs two producers through a cutover', async () => {
+  const { status, stdout, stderr } = await lockstep(['demo', '--cutover'])
+  equal(status, 0, stderr)
+  match(stderr, /directly to the source: [1-9].*Forwarded: [1-9].*No direct write for at least/s)
+  match(stdout, /^[\d,]+ records, no producer error, .*: east has every record once and in order\n$/)
+})
