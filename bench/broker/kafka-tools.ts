@@ -30,19 +30,38 @@ export interface ToolRun {
   readonly records: number
 }
 
-/** Megabytes (10^6 bytes) of values per second; `warmup` records at the beginning are not counted. */
-export async function producerPerf(run: ToolRun & { readonly warmup: number; readonly acks: string }): Promise<number> {
+interface ProducerRun extends ToolRun {
+  /** These records at the beginning are not counted. */
+  readonly warmup: number
+  readonly acks: string
+  /** The default is no limit. */
+  readonly recordsPerSecond?: number
+}
+
+/** Megabytes (10^6 bytes) of values per second. */
+export async function producerPerf(run: ProducerRun): Promise<number> {
+  const recordsPerSecond = Number(/([\d.]+) records\/sec/.exec(await steadyStateOf(run))?.[1])
+  return (recordsPerSecond * RECORD_BYTES) / 1e6
+}
+
+/** From sending a record until its acknowledgement with acks=all. */
+export async function producerLatency(run: Omit<ProducerRun, 'acks'>): Promise<{ p50Ms: number; p99Ms: number }> {
+  const line = await steadyStateOf({ ...run, acks: 'all' })
+  return { p50Ms: Number(/(\d+) ms 50th/.exec(line)?.[1]), p99Ms: Number(/(\d+) ms 99th/.exec(line)?.[1]) }
+}
+
+/** The line that producer-perf prints about the records after the warmup. */
+async function steadyStateOf(run: ProducerRun): Promise<string> {
   const properties = { ...run.access.properties, acks: run.acks }
   const output = await runClass('ProducerPerformance', [
     ...['--bootstrap-server', run.access.bootstrap, '--topic', run.topic],
     ...['--num-records', String(run.records + run.warmup), '--warmup-records', String(run.warmup)],
-    ...['--record-size', String(RECORD_BYTES), '--throughput', '-1'],
+    ...['--record-size', String(RECORD_BYTES), '--throughput', String(run.recordsPerSecond ?? -1)],
     ...['--command-property', ...Object.entries(properties).map(([name, value]) => `${name}=${value}`)],
   ])
-  const steady = /(\d+) steady state records sent, ([\d.]+) records\/sec/.exec(output)
-  const recordsPerSecond = Number(steady?.[2])
-  if (Number(steady?.[1]) !== run.records) throw new Error(`producer-perf did not send everything:\n${output}`)
-  return (recordsPerSecond * RECORD_BYTES) / 1e6
+  const steady = /(\d+) steady state records sent, .*/.exec(output)
+  if (!steady || Number(steady[1]) !== run.records) throw new Error(`producer-perf did not send everything:\n${output}`)
+  return steady[0]
 }
 
 /** Megabytes of values per second of a new group, joining not counted. */
