@@ -1,10 +1,12 @@
 /** The rows of the matrix: each operation as an operator runs it, and its effect as Kafka's Java clients see it. */
 import { deepStrictEqual, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
+import { FORWARDING_KEY } from '../../../src/link/config/forwarding-configs.ts'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
 import { partitionsAt } from '../scenarios/broker-view.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
+import { assertProducersContinue, FORWARDING_LINK, startForwardedProducers } from './forwarded-mirror.ts'
 import { LINK, type NodeId, type Site } from './site.ts'
 import { endsOnBrokers, highWatermarks } from './truthful-status.ts'
 
@@ -25,6 +27,10 @@ export interface Cell {
 export interface Operation {
   /** Operations of one stage run at the same time. Default: 0. */
   readonly stage?: number
+  /** Default: `LINK`. */
+  readonly link?: string
+  /** It may also be blocked by the conditions that may block this operation. */
+  readonly variantOf?: 'cutover' | 'failover'
   /** On the healthy site. */
   readonly prepare: (cell: Cell) => Promise<void>
   /** What happens besides the command, under the condition. */
@@ -69,8 +75,8 @@ export async function assertOnBrokers({ site, topic }: Cell): Promise<void> {
   deepStrictEqual(held, wanted, `the brokers have ${topic} up to [${held}], and the source up to [${wanted}]`)
 }
 
-async function assertStatus(node: LockstepNode, topic: string, status: string): Promise<void> {
-  const mirror = await MirrorLink.of(node, LINK).describe(topic)
+async function assertStatus(node: LockstepNode, topic: string, status: string, link = LINK): Promise<void> {
+  const mirror = await MirrorLink.of(node, link).describe(topic)
   strictEqual(mirror.mirror_status, status, `${topic} is ${mirror.mirror_status}: ${mirror.reason}`)
 }
 
@@ -109,6 +115,15 @@ async function diverge({ site, topic }: Cell): Promise<void> {
   await remote.failOver([topic])
   await Promise.all([write(site.here, topic, { count: 40 }), write(site.there, topic, { count: 10 })])
 }
+
+/** The producers write to the mirror from before the condition until the site is healed. */
+const FORWARDED = {
+  link: FORWARDING_LINK,
+  prepare: startForwardedProducers,
+  hasDryRun: true,
+  waits: true,
+  assertEffect: ({ node, topic }: Cell) => assertStatus(node, topic, 'STOPPED', FORWARDING_LINK),
+} as const
 
 export const OPERATIONS = {
   create: {
@@ -159,6 +174,18 @@ export const OPERATIONS = {
     waits: true,
     assertEffect: assertStopped,
     assertData: assertWritableWith(100),
+  },
+  'forwarded-cutover': {
+    ...FORWARDED,
+    variantOf: 'cutover',
+    command: ({ topic }) => `cutover ${topic} --link ${FORWARDING_LINK} --force --timeout ${DEADLINE_SECONDS}s`,
+    assertData: cell => assertProducersContinue(cell, { mayLoseAcksOne: false }),
+  },
+  'forwarded-failover': {
+    ...FORWARDED,
+    variantOf: 'failover',
+    command: ({ topic }) => `mirror failover ${topic} --link ${FORWARDING_LINK} --force --wait=${DEADLINE_SECONDS}`,
+    assertData: cell => assertProducersContinue(cell, { mayLoseAcksOne: true }),
   },
   restore: {
     prepare: diverge,
@@ -226,11 +253,21 @@ async function createMirrorWithGaps(cell: Cell): Promise<void> {
 
 const NO_TAKEOVER = /cannot truncate a topic.*promote or fail over, then delete the outdated topic/s
 
+const REFUSED_FORWARDING: Operation = {
+  prepare: createMirror,
+  command: () => `link update ${LINK} --config ${FORWARDING_KEY}=true`,
+  hasDryRun: true,
+  refusal: /producers do not connect to the nodes.*Use joined or standalone mode/s,
+  assertEffect: assertActive,
+}
+
 export const CLIENT_OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   ...OPERATIONS,
   promote: { ...OPERATIONS.promote, prepare: createMirrorWithGaps },
   failover: { ...OPERATIONS.failover, prepare: createMirrorWithGaps },
   restart: { ...OPERATIONS.restart, prepare: createMirrorWithGaps },
+  'forwarded-cutover': REFUSED_FORWARDING,
+  'forwarded-failover': REFUSED_FORWARDING,
   restore: {
     async prepare(cell) {
       await createMirror(cell)

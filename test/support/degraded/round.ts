@@ -43,6 +43,7 @@ export interface CellResult {
 interface Run {
   readonly name: CellResult['name']
   readonly cell: Cell
+  readonly link: string
   readonly transcript: string[]
   outcome: CellResult['outcome']
 }
@@ -91,7 +92,10 @@ class Round {
 
   async run(matrix: Matrix, random: Random): Promise<CellResult[]> {
     const status = this.#runOf('status')
-    const operations = OPERATION_NAMES.map(name => [this.#runOf(name), matrix.operations[name]] as const)
+    const operations = OPERATION_NAMES.map(name => {
+      const operation = matrix.operations[name]
+      return [this.#runOf(name, operation.link), operation] as const
+    })
     await Promise.all([createMirror(status.cell), ...operations.map(([run, { prepare }]) => prepare(run.cell))])
 
     if (await this.#apply(({ interrupts }) => !interrupts))
@@ -117,11 +121,11 @@ class Round {
     return [...operations.map(([run]) => run), status].map(run => ({ ...run, transcript: run.transcript.join('\n') }))
   }
 
-  #runOf(name: CellResult['name']): Run {
+  #runOf(name: CellResult['name'], link = LINK): Run {
     const disabled = this.#conditions.find(({ disables }) => disables)?.disables
     const node = this.#site.nodes[this.#roles[disabled === 'coordinator' ? 'other' : 'coordinator']]
     const cell = { site: this.#site, topic: `${name}-${this.#number}`, node, drained: this.#roles[disabled ?? 'other'] }
-    return { name, cell, transcript: [], outcome: 'completed' }
+    return { name, cell, link, transcript: [], outcome: 'completed' }
   }
 
   /** Resolves to true if there was anything to apply. */
@@ -151,7 +155,7 @@ class Round {
   async #judge(run: Run, operation: Operation, dryRun: string | undefined): Promise<void> {
     const blockers = this.#conditions.filter(({ mayBlock, mayBlockWith }) =>
       [...mayBlock, ...this.#conditions.flatMap(({ name }) => mayBlockWith?.[name] ?? [])].some(
-        name => name === run.name,
+        name => name === run.name || name === operation.variantOf,
       ),
     )
     const { hasSucceeded, output } = await this.#execute(run, operation)
@@ -232,14 +236,14 @@ class Round {
   }
 
   /** What an operator finds when an operation does not get on. */
-  async #reasonOf({ name, cell: { node, topic } }: Run): Promise<string> {
+  async #reasonOf({ name, link, cell: { node, topic } }: Run): Promise<string> {
     const clusterPath = `/kafka/v3/clusters/${node.clusterId}`
     const read = (path: string) =>
       node.rest.request('GET', path).then(({ body }) => JSON.stringify(body, onlyReasons), messageOf)
     const readiness = await read('/readyz')
     // Only its readiness explains why a node has not finished starting.
     if (name === 'restart' && !readiness.includes('"ready"')) return readiness
-    return `${readiness}\n${await read(`${clusterPath}/links/${LINK}/mirrors/${topic}`)}`
+    return `${readiness}\n${await read(`${clusterPath}/links/${link}/mirrors/${topic}`)}`
   }
 
   async #command(run: Run, text: string): Promise<{ hasSucceeded: boolean; hangs: boolean; output: string }> {

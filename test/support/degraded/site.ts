@@ -48,6 +48,8 @@ export interface Site {
   readonly healPaths: () => void
   /** Restores all paths, and starts or thaws every process that is not running. */
   readonly heal: () => Promise<void>
+  /** What a row adds to it is closed with the site. */
+  readonly opened: Opened
   readonly close: () => Promise<void>
 }
 
@@ -75,7 +77,7 @@ export async function openSite<S extends Site>(start: (opened: Opened) => Promis
   }
 }
 
-interface Clusters extends Pick<Site, 'cluster' | 'source' | 'here' | 'application' | 'there'> {
+interface Clusters extends Pick<Site, 'cluster' | 'source' | 'here' | 'application' | 'there' | 'opened'> {
   readonly paths: NetworkPaths
 }
 
@@ -119,7 +121,7 @@ export async function startClusters(opened: Opened, options: ClustersOptions): P
   }
   const here = sideOf(cluster, authOf('admin'))
   await grant(cluster, here, options.permissions)
-  return { paths, cluster, source, here, application: sideOf(cluster, authOf('app')), there: sideOf(source) }
+  return { opened, paths, cluster, source, here, application: sideOf(cluster, authOf('app')), there: sideOf(source) }
 }
 
 /** The members of a site that break and heal it. */
