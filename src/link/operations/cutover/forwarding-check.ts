@@ -7,7 +7,15 @@ const UNKNOWN =
   'It is not known whether producers still write to the source directly. ' +
   'The mirror must be caught up, and observed for 10 s.'
 
-export function checkForwarding(mirrors: ReadonlyMap<string, Pick<MirrorView, 'traffic'> | undefined>): Finding[] {
+type Mirrors = ReadonlyMap<string, Pick<MirrorView, 'traffic'> | undefined>
+
+/** `risks` are the destination's reasons why forwarded producers could get errors that they do not retry. */
+export const checkForwarding = (mirrors: Mirrors, risks: readonly string[] = []): Finding[] => [
+  ...risks.map(risk => finding('WARNING', 'destination', risk)),
+  ...checkTraffic(mirrors),
+]
+
+function checkTraffic(mirrors: Mirrors): Finding[] {
   return [...mirrors].flatMap(([topic, view]) => {
     if (!view?.traffic) return []
     const { directRecordsPerSecond: direct, forwardedRecordsPerSecond: forwarded, directQuietMs } = view.traffic

@@ -66,7 +66,6 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   const acls = link.source.describeAcls(link.signal)
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   const autoCreates = link.configs.must('auto.create.mirror.topics.enable')
-  const forwards = link.mirrorViews.values().some(view => view?.traffic)
   const limits = { timeoutMs: request.timeoutMs ?? TIMEOUT_MS, quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS }
   const checks = await Promise.all([
     run('mirrors', 'FAILED', async () => [
@@ -83,7 +82,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
         blocks && request.quietPeriodMs === undefined && rows.some(row => row.sourceLastWriteAgeMs !== undefined)
       return [...checkProducers(rows), ...checkQuietPeriod(link, limits, mayShrink)]
     }),
-    ...(forwards ? [run('forwarding', 'WARNING', async () => checkForwarding(link.mirrorViews))] : []),
+    ...(link.forwarding ? [run('forwarding', 'WARNING', async () => checkForwarding(link.mirrorViews, link.destination.fence?.forwarding?.risks()))] : []),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
       const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
       return [...checkUnsyncable(link, rows), ...atSource]
