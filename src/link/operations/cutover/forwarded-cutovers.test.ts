@@ -46,6 +46,20 @@ for (const request of [plain, blocking])
     deepEqual([state, strandedRecords, writeBlock], ['COMPLETED', 0, request === plain ? 'NONE' : 'UNCONFIRMED'])
   })
 
+test('the readiness report names direct producers, and does not take forwarded ones for them', async () => {
+  const { engine, run, write } = await setUp()
+  const findings = async () => {
+    const [{ checks }] = await Promise.all([engine.cutovers.check('west', plain), run(1)])
+    return checks
+      .filter(({ name }) => name === 'producers' || name === 'forwarding')
+      .map(({ name, status }) => `${name} ${status}`)
+  }
+  await run(1, write)
+  deepEqual(await findings(), ['producers INFO', 'forwarding WARNING'])
+  await run(66)
+  deepEqual(await findings(), ['producers PASSED', 'forwarding INFO'])
+})
+
 test('without a block, forwarded producers are not held while others still write directly', async () => {
   const { engine, view, run, write } = await setUp()
   await run(1, write)

@@ -15,6 +15,8 @@ import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { transition } from '../../state/transition.ts'
 import { checkMirror, type MirrorCheck } from '../../tasks/promotion/mirror-check.ts'
 import { hasStopped, isPromoted } from '../../tasks/promotion/promotion-units.ts'
+import { RECENT_MS } from '../../tasks/topics/source-activity.ts'
+import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import type { JoinUnit } from './join-unit.ts'
@@ -31,6 +33,7 @@ type Context = Pick<
   | 'logger'
   | 'runtime'
   | 'reconcile'
+  | 'nodes'
 >
 
 const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records stay at the source.'
@@ -111,6 +114,8 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
   if (health.state === 'FAILED' && health.failure !== undefined)
     throw linkError('SOURCE_NOT_AVAILABLE', { link, error: linkErrorOf(health.failure), reason: health.message ?? '' })
   const check = await querySource(link, () => checkMirror(context, record, { source }))
+  // Forwarded producers need not stop, because the promote holds their requests.
+  if (hasOnlyForwardedWrites(produceTraffic(context, record), RECENT_MS)) return { ...check, lastWriteAgeMs: undefined }
   const warned = (warning: string, lastWriteAgeMs?: number) => ({
     ...check,
     lastWriteAgeMs,

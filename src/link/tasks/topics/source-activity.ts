@@ -13,7 +13,7 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 export const activityPeriodMs = (mirrors: number): number => scanPeriodMs(2000, mirrors)
 
 /** A write is recent for this long. */
-const RECENT_MS = 60_000
+export const RECENT_MS = 60_000
 /** The ages that are tested by timestamp, longest first. */
 const TIMESTAMP_WINDOWS_MS = [RECENT_MS, 20_000, 5000]
 
