@@ -10,6 +10,6 @@ export const recordRateText = (rate: number | null): string =>
 export function trafficText(traffic: Traffic, formatDuration: (ms: number) => string): string {
   const { direct_records_per_second: direct, forwarded_records_per_second: forwarded, direct_quiet_ms: ms } = traffic
   const quiet = ms !== null && ms >= 1000 ? ` No direct write for at least ${formatDuration(ms)}.` : ''
-  const rates = `${recordRateText(direct)}. Forwarded: ${recordRateText(forwarded)}.`
+  const rates = `${recordRateText(direct)}. Forwarded: ${recordRateText(forwarded)} (one-minute averages).`
   return `Records written directly to the source: ${rates}${quiet}`
 }
