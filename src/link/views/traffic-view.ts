@@ -17,7 +17,7 @@ export function produceTraffic(
 }
 
 /** A value is null if that of any partition is unknown. */
-export function sumTraffic(partitions: readonly ProduceTraffic[]): ProduceTraffic {
+function sumTraffic(partitions: readonly ProduceTraffic[]): ProduceTraffic {
   const combine = (field: keyof ProduceTraffic, join: (a: number, b: number) => number) => {
     const values = partitions.map(partition => partition[field])
     return values.every(value => value !== null) ? values.reduce((a, b) => join(a, b)) : null
