@@ -1,3 +1,4 @@
+/** The check with which the cutover demo ends. */
 import { equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '../core/clock.ts'

@@ -1,3 +1,4 @@
+/** How mirrored batches are counted as direct or forwarded, and when the result is unknown. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
