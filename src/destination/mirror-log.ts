@@ -10,7 +10,6 @@ import {
   type MirrorLogState,
   type OpenTransaction,
 } from '../link/ports/index.ts'
-import { adoptionOffsets, producersToAdopt } from '../log/adopt-producers.ts'
 import { hasProducerState } from '../protocol/batches/reset-marker.ts'
 import { isAppendConflict } from '../replica/log-failure.ts'
 import { type MirrorContext, MirrorWriter } from '../replica/mirror-writer.ts'
@@ -109,8 +108,7 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   }
 
   adoptionOffsets(): number {
-    const { topicId, log } = this.#current().partition
-    return adoptionOffsets(producersToAdopt(topicId, log.producers()))
+    return this.#current().mirror.adoptionOffsets()
   }
 
   adoptProducers(): Promise<void> {

@@ -3,7 +3,7 @@
  * transactions when the mirror stops.
  */
 import type { Clock } from '../core/clock.ts'
-import { adoptionBatches, producersToAdopt } from '../log/adopt-producers.ts'
+import { adoptionBatches, adoptionOffsets, producersToAdopt } from '../log/adopt-producers.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
@@ -166,6 +166,11 @@ export class MirrorWriter {
         this.#partition.appended(markers.length)
       }
     })
+  }
+
+  /** The number of offsets that `adoptProducers` would append. */
+  adoptionOffsets(): number {
+    return adoptionOffsets(producersToAdopt(this.#partition.topicId, this.#partition.log.producers()))
   }
 
   /** Gives each forwarded producer its state under its own id. Call this after the source's producers have ended. */

@@ -6,6 +6,7 @@ import { CrashingProcess } from '../../link/fakes/crashing-process.ts'
 import { batchAt } from '../../link/fakes/engine-fixture.ts'
 import { FakeMirrorLog, FakePartition } from '../../link/fakes/fake-mirror-log.ts'
 import { MirrorLogConflict } from '../../link/ports/index.ts'
+import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { MirrorLogService } from './mirror-log-service.ts'
 import type { LogRequest } from './node-log-calls.ts'
@@ -20,7 +21,7 @@ function fixture() {
   const service = new MirrorLogService({
     async open() {
       if (state.gone) throw new PartitionUnavailable(6, 'it is led by 1003 now')
-      return new FakeMirrorLog(partition, new CrashingProcess())
+      return new FakeMirrorLog(partition, new CrashingProcess(), topicId)
     },
     endingProblem: () => state.ending,
   })
@@ -38,6 +39,17 @@ function fixture() {
   const open = (leaderEpoch = 5) => OtherNodeLog.open({ topicId, partition: 0, leader: 1002, leaderEpoch, call })
   return { partition, state, open, sent }
 }
+
+test('it adopts forwarded producers, but only for a stopping mirror', async () => {
+  const { partition, state, open } = fixture()
+  partition.append(batchAt(0, 3, { producerId: forwardedProducerId(topicId, 4n) ?? -1n }))
+  const log = await open()
+  strictEqual(log.adoptionOffsets(), 8)
+  await rejects(log.adoptProducers(), /it does not stop/)
+  state.ending = undefined
+  await log.adoptProducers()
+  deepStrictEqual([log.state().logEndOffset, log.adoptionOffsets(), log.producerIds()], [11, 0, [4n]])
+})
 
 test('it is looked at and read as if it were here', async () => {
   const { partition, open } = fixture()

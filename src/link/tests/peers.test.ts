@@ -198,6 +198,25 @@ test('a promote holds the other node while it looks, and lets go where something
   await nodes.stop()
 })
 
+test('a promote waits for the forwarded writes that the other node has in flight', async t => {
+  const nodes = await mirroring()
+  const change = { name: 'mirror.produce.forwarding.enable', operation: 'SET', value: 'true' } as const
+  await nodes.engines[1].alterLinkConfigs('west', [change], { validateOnly: false })
+  await nodes.mirrorAll()
+  const inFlight = Promise.withResolvers<void>()
+  t.mock.method(nodes.engines[2].forwarding, 'drain', () => inFlight.promise)
+  await alter(nodes, 'promote')
+  await nodes.advance(2000)
+  equal(nodes.engines[2].forwarding.route(mirrorOf(nodes).topicId)?.kind, 'held')
+  append(nodes, 3)
+  inFlight.resolve()
+  await nodes.mirrorAll()
+  await nodes.advance(1000)
+  const { status, stopPoints } = nodes.engines[1].describeMirror('west', 'orders')
+  deepEqual([status, stopPoints.map(({ stopOffset }) => stopOffset)], ['STOPPED', [5, 5]])
+  await nodes.stop()
+})
+
 test('a hold ends when it is released by its own name, when its time is over, and when another node coordinates', async () => {
   const nodes = await mirroring()
   const service = nodes.engines[2].nodeService

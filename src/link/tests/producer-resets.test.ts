@@ -1,6 +1,7 @@
 /** The reset markers that a mirror in a joined cluster gets when it stops. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
 /** Producers 4 and 9 can collide, and 9 has an open transaction. No broker holds id 5000. */
@@ -71,4 +72,21 @@ test('if the node cannot take the leadership, the failover completes and names t
   match((await failOver())?.warnings?.join() ?? '', /producer ids 4, 9 are not reset/)
   deepEqual([fixture.engine.describeMirror('west', 'orders').status, markers()], ['STOPPED', ['9 epoch 0']])
   await fixture.engine.stop()
+})
+
+test('a dry run counts the offsets of an adoption, and a Kafka leader that prevents it causes a warning', async () => {
+  for (const isLedByKafka of [false, true]) {
+    const { fixture, log, failOver } = await setUp()
+    const producerId = forwardedProducerId(fixture.cluster.topicNamed('orders')?.topicId ?? '', 20n) ?? -1n
+    fixture.source.topics.get('orders')?.partitions[0]?.append(batchAt(3, 2, { producerId }))
+    await fixture.mirrorAll()
+    log.isLedByKafka = isLedByKafka
+    fixture.cluster.fence.copying = isLedByKafka ? 'partition 0 is being copied' : undefined
+    for (const validateOnly of [true, false]) {
+      const row = await failOver(validateOnly)
+      if (isLedByKafka) match(row?.warnings?.join() ?? '', /the forwarded producers 20 lose their sequence numbers/)
+      else deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, row?.warnings], [5, 15, []])
+    }
+    await fixture.engine.stop()
+  }
 })

@@ -1,5 +1,5 @@
 /**
- * The producer id under which a mirror forwards a local producer's batches to its source: bit 62, which no Kafka cluster
+ * The producer id under which a mirror forwards a local producer's batches to its source: bit 62, which no cluster
  * reaches, then 22 bits from the mirror's topic id, then the 40 bits of the local id. It needs no state, so every node
  * computes the same id, and the handover can tell from the log alone which local producer wrote a batch.
  */

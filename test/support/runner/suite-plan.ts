@@ -118,6 +118,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'failback/restore',
   'failback/reverse-many',
   'failback/reverse',
+  'failover/forwarded-handover',
   'failover/sets',
   'interfaces/alerts',
   'interfaces/apply',

@@ -1,0 +1,182 @@
+/** Forwarded producers that keep running through every kind of handover, between two standalone nodes. */
+import { deepEqual, equal, ok } from 'node:assert/strict'
+import { after, before, type TestContext, test } from 'node:test'
+import { Partitioners } from 'kafkajs'
+import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
+import type { CutoverData } from '../../../src/rest/schemas/cutover.ts'
+import { readWithKafkaJs, retryingKafkaJs } from '../../support/clients/kafkajs.ts'
+import { eventually } from '../../support/eventually.ts'
+import { produceBatch } from '../../support/scenarios/colliding-producers.ts'
+import { lockstep } from '../../support/scenarios/command-line.ts'
+import {
+  batchesOnDisk,
+  createTopic,
+  type Peer,
+  type PeersFixture,
+  startPeersFixture,
+  valuesOf,
+  visibleRecords,
+} from '../../support/scenarios/peers-fixture.ts'
+import { verifyMirrors } from '../../support/scenarios/verification.ts'
+import { OPEN_AUTHORIZER } from '../../support/ui/ui-fixture.ts'
+
+let fixture: PeersFixture
+let east: Peer
+let west: Peer
+
+before(async () => {
+  const configs = { 'metadata.max.age.ms': '1000', 'mirror.produce.forwarding.enable': 'true' }
+  fixture = await startPeersFixture(configs, OPEN_AUTHORIZER)
+  east = fixture.east
+  west = fixture.west
+})
+after(() => fixture?.close())
+
+async function mirrored(topic: string): Promise<void> {
+  await createTopic(east, topic, 2)
+  await west.link.mirror(topic)
+  await eventually(async () => equal((await west.link.describe(topic)).health, 'HEALTHY'))
+}
+
+/** An idempotent KafkaJS producer at the destination. It sends 0, 1, 2, ... to both partitions, and must not fail. */
+async function startProducer(t: TestContext, topic: string) {
+  const options = { idempotent: true, createPartitioner: Partitioners.DefaultPartitioner }
+  const producer = retryingKafkaJs(west.node.bootstrap).producer(options)
+  await producer.connect()
+  const sent: string[] = []
+  let isRunning = true
+  let longestPauseMs = 0
+  const running = (async () => {
+    while (isRunning) {
+      const [value, startMs] = [String(sent.length), performance.now()]
+      await producer.send({ topic, messages: [0, 1].map(partition => ({ partition, value })) })
+      longestPauseMs = Math.max(longestPauseMs, performance.now() - startMs)
+      sent.push(value)
+    }
+  })()
+  t.after(() => {
+    isRunning = false
+    return producer.disconnect()
+  })
+  const progress = async () => {
+    const count = sent.length + 10
+    await Promise.race([running, eventually(() => ok(sent.length >= count))])
+  }
+  await progress()
+  return {
+    progress,
+    /** The destination must then have each record once, in order. */
+    async stop(): Promise<void> {
+      await progress()
+      isRunning = false
+      await running
+      t.diagnostic(`${sent.length} requests, longest pause ${Math.round(longestPauseMs)} ms`)
+      const records = await visibleRecords(west, topic)
+      const values = (partition: number) => records.filter(of => of.partition === partition).map(({ value }) => value)
+      deepEqual([values(0), values(1)], [sent, sent])
+    },
+  }
+}
+
+async function assertCopy(mirror: Peer, topic: string): Promise<void> {
+  await mirror.link.waitForStatus(topic, 'ACTIVE')
+  await eventually(async () => deepEqual(await batchesOnDisk(east, topic, 0), await batchesOnDisk(west, topic, 0)))
+  equal((await verifyMirrors(mirror.node, 'twin', [topic])).outcome, 'EQUAL')
+}
+
+const cutoverNow = async () => (await west.node.rest.call('GET', '/links/twin/cutover')) as CutoverData
+
+async function cutover(flags: string): Promise<void> {
+  const { status, stderr } = await lockstep(west.node, `cutover --link twin ${flags}`.split(' '))
+  equal(status, 0, stderr)
+}
+
+test('a promote, after which a consumer skips the empty batches', async t => {
+  const topic = 'promoted'
+  await mirrored(topic)
+  const producer = await startProducer(t, topic)
+  await west.link.must('promote', [topic])
+  await west.link.waitForStatus(topic, 'STOPPED')
+  await producer.stop()
+  const records = await visibleRecords(west, topic)
+  const lastOffset = records.at(-1)?.offset ?? 0
+  const seen = await readWithKafkaJs({ bootstrap: west.node.bootstrap, topic, isolation: 'read_committed', lastOffset })
+  deepEqual(new Set(seen), new Set(records.map(({ offset, value }) => `${offset} null ${value}`)))
+})
+
+test('a cutover that is rolled back, and one that completes behind its write block', async t => {
+  const topic = 'blocked'
+  await mirrored(topic)
+  const producer = await startProducer(t, topic)
+  const blocking = `${topic} --block-writes --source-allows-everyone true --force`
+  const aborted = lockstep(west.node, `cutover --link twin ${blocking} --quiet-period 100s`.split(' '))
+  await eventually(async () => equal((await cutoverNow()).state, 'DRAINING'))
+  await cutover('--abort')
+  await aborted
+  await producer.progress()
+  await cutover(`${blocking} --quiet-period 1s`)
+  await producer.stop()
+  equal((await cutoverNow()).stranded_records, 0)
+})
+
+test('a reverse, after which the old source copies the empty batches', async t => {
+  const topic = 'reversed'
+  await mirrored(topic)
+  const producer = await startProducer(t, topic)
+  await eventually(() => west.link.must('reverse-and-start-mirror', [topic]))
+  await west.link.waitForStatus(topic, 'STOPPED')
+  await producer.stop()
+  await assertCopy(east, topic)
+})
+
+test('a failover while the source is frozen, and the restore of that source', async t => {
+  const topic = 'failed-over'
+  await mirrored(topic)
+  const producer = await startProducer(t, topic)
+  east.node.freeze()
+  try {
+    await west.link.failOver([topic])
+    await producer.stop()
+  } finally {
+    east.node.thaw()
+  }
+  await eventually(async () => equal((await east.link.restore(topic))?.error_message, null))
+  await assertCopy(east, topic)
+})
+
+const send = (topic: string, baseSequence: number) => {
+  const records = [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.from(String(baseSequence)) }]
+  const batch = buildBatch({ records, producerId: 900n, producerEpoch: 0, baseSequence })
+  return eventually(() => produceBatch(west.node.bootstrap, topic, batch))
+}
+const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => from + index)
+
+test('the last five batches are recognized after restarts before and after a failover', async () => {
+  const topic = 'restarted'
+  await mirrored(topic)
+  for (const sequence of numbers(0, 7)) await send(topic, sequence)
+  await west.node.stop()
+  await west.node.start()
+  await eventually(() => west.link.failOver([topic]))
+  for (const end of ['kill', 'stop'] as const) {
+    await west.node[end]()
+    await west.node.start()
+    for (const sequence of numbers(2, 7)) await send(topic, sequence)
+  }
+  await send(topic, 7)
+  deepEqual(await valuesOf(west, topic), numbers(0, 8).map(String))
+})
+
+test('sequence numbers continue when the topic is a mirror for a second time', async () => {
+  const topic = 'twice'
+  await mirrored(topic)
+  await send(topic, 0)
+  for (const [round, mirror] of [west, east, west].entries()) {
+    await eventually(() => mirror.link.must('reverse-and-start-mirror', [topic]))
+    await mirror.link.waitForStatus(topic, 'STOPPED')
+    await (mirror === west ? east : west).link.waitForStatus(topic, 'ACTIVE')
+    await send(topic, round + 1)
+  }
+  await send(topic, 2)
+  deepEqual(await valuesOf(west, topic), numbers(0, 4).map(String))
+})
