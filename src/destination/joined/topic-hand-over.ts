@@ -181,7 +181,7 @@ export class TopicHandOver {
   /**
    * Kafka caps `min.insync.replicas` at the number of replicas. Until `grow` adds the missing brokers again, the leader
    * therefore accepts ABORT markers and advances its high watermark over all mirrored records. Resolves to warnings.
-   * `clientsFrom` is the offset from which the log belongs to clients, if the fence was removed before the reassignment.
+   * `clientsFrom` is the offset from which the log belongs to clients, if the fence was removed first.
    */
   async #commitTail(
     { name: topic }: TopicImage,
