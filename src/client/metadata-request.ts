@@ -31,8 +31,9 @@ export interface MetadataOptions {
 
 /** The first Metadata version with authorized operations. */
 const OPERATIONS_VERSION = 8
-/** The READ bit of the authorized operations, and their value when the broker omits them. */
+/** The READ and WRITE bits of the authorized operations, and their value when the broker omits them. */
 const READ_BIT = 1 << 3
+const WRITE_BIT = 1 << 4
 const OPERATIONS_OMITTED = -2147483648
 
 /** With an empty list of names, the result has only the brokers and the cluster id. */
@@ -82,6 +83,8 @@ function sourceTopic(topic: MetadataTopic): SourceTopic {
     topicId: topic.topicId as Uuid,
     internal: topic.isInternal,
     partitions,
-    ...(authorizedOperations === OPERATIONS_OMITTED ? {} : { mayRead: (authorizedOperations & READ_BIT) !== 0 }),
+    ...(authorizedOperations === OPERATIONS_OMITTED
+      ? {}
+      : { mayRead: (authorizedOperations & READ_BIT) !== 0, mayWrite: (authorizedOperations & WRITE_BIT) !== 0 }),
   }
 }

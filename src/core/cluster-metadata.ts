@@ -23,6 +23,14 @@ export interface SourceTopic {
   readonly partitions: readonly SourcePartition[]
   /** May the link's credentials read its records? Absent = the source did not tell. */
   readonly mayRead?: boolean
+  /** The same for writing. */
+  readonly mayWrite?: boolean
 }
+
+/** The names of the topics that the link may not write. Undefined if the source does not report permissions. */
+export const unwritableOf = (topics: readonly SourceTopic[]): string[] | undefined =>
+  topics.some(({ mayWrite }) => mayWrite === undefined)
+    ? undefined
+    : topics.flatMap(({ name, mayWrite }) => (mayWrite ? [] : name))
 
 export type OffsetSpec = 'earliest' | 'latest' | { readonly timestampMs: bigint }

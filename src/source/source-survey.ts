@@ -11,6 +11,7 @@ import {
   type SourceSurvey,
   type SurveyedAddress,
   type SurveyedTopics,
+  unwritableOf,
 } from '../link/ports/index.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { apiOf } from '../protocol/api-registry.ts'
@@ -140,5 +141,5 @@ async function visibleTopics(pool: BrokerPool, signal?: AbortSignal): Promise<Su
   const unreadable = topics.flatMap(({ name, mayRead }) => (mayRead === false ? [name] : []))
   const requested = names.slice(0, CONFIG_SAMPLE_SIZE)
   const configsError = await new SourceConfigs(pool).configs(requested, signal).then(() => undefined, sourceErrorOf)
-  return { names, unreadable, configsError }
+  return { names, unreadable, unwritable: unwritableOf(topics), configsError }
 }

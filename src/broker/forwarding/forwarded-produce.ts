@@ -67,11 +67,14 @@ export class ForwardedProduce {
     this.#firstBatches = new FirstBatches(clock)
   }
 
-  begin(request: { acks: number; timeoutMs: number }, origin: { client: ClientContext; version: number }) {
+  begin(
+    request: { acks: number; timeoutMs: number },
+    origin: { client: ClientContext; version: number },
+  ): ForwardingCall {
     const { acks, timeoutMs } = request
     const waitMs = Math.max(timeoutMs * TIMEOUT_SHARE, acks === -1 ? 0 : WAIT_MS_MIN)
     const untilMs = this.#clock.monotonicMs() + waitMs
-    return { client: origin.client, version: origin.version, acks, untilMs, blocking: [] } as ForwardingCall
+    return { client: origin.client, version: origin.version, acks, untilMs, blocking: [] }
   }
 
   /** Notes the topics of a request, and returns true if one of them is held. */
@@ -82,8 +85,8 @@ export class ForwardedProduce {
   }
 
   /**
-   * Waits until none of these partitions is held on this node, or the time is up. The connection begins no other request
-   * meanwhile, so its batches keep their order whether they then go to the source or to the local log.
+   * Waits until none of these partitions is held on this node, or the time is up. The connection begins no other
+   * request meanwhile, so its batches keep their order whether they then go to the source or to the local log.
    */
   async awaitRelease(call: ForwardingCall, batches: readonly ClientBatch[]): Promise<void> {
     const { isShared } = this.#clients.of(call.client)
@@ -215,7 +218,7 @@ function whyNeverForwarded(
   sourceProducerId: bigint | undefined,
 ): string | undefined {
   if (isTransactional(header))
-    return 'Transactions are not forwarded. Keep this producer on the source until the topic is promoted or failed over.'
+    return 'Transactions are not forwarded. Move this producer after the topic is promoted or failed over.'
   // Mirrors that form a loop would pass the batch around forever.
   if (leaderEpochAt(bytes, 0) === FORWARDED_LEADER_EPOCH)
     return 'Records that another link has forwarded are not forwarded again. Write to this cluster or to its source.'

@@ -13,6 +13,7 @@ export const linkCheckNames = [
   'ADVERTISED_LISTENERS',
   'DESCRIBE_TOPICS',
   'READ_TOPICS',
+  'WRITE_TOPICS',
   'DESCRIBE_CONFIGS',
   'STATUS_TOPIC',
   'PEER_LINK',

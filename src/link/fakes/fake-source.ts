@@ -18,6 +18,7 @@ import {
   SourceError,
   type SourceFailure,
   type SourceFetcher,
+  type SourceProducer,
   type SourceTopic,
   type SourceTopicConfig,
   type TransientFetchError,
@@ -75,6 +76,10 @@ export class FakeSource implements SourceClusterFactory {
   onTransientError: () => void = () => {}
   /** Topics that the link may not describe. */
   readonly unreadable = new Set<string>()
+  /** Topics that the link may not write. */
+  readonly unwritable = new Set<string>()
+  /** Responds to forwarded batches. */
+  produce: SourceProducer['send'] = async () => ({ kind: 'unsent', message: 'The fake source takes no records.' })
   /** Set: questions about offsets are not answered before. */
   silence: Promise<void> | undefined
   /** Set: questions about topic configs are not answered before. */
@@ -205,6 +210,7 @@ export class FakeSource implements SourceClusterFactory {
       ...sourceGroups(this, () => this.#beforeRequest()),
       fetcher: this.#fetcherOf(started),
       admin: this.admin,
+      producer: { send: (...given) => this.produce(...given) },
       close: async () => {
         for (const key of started) this.#fetching.delete(key)
         this.openConnections--
@@ -252,7 +258,7 @@ export class FakeSource implements SourceClusterFactory {
       const topic = this.topics.get(name)
       if (!topic) return []
       const partitions = topic.partitions.map(({ leaderEpoch }, partition) => ({ partition, leader: 1, leaderEpoch }))
-      return [{ name, topicId: topic.topicId, internal: false, partitions }]
+      return [{ name, topicId: topic.topicId, internal: false, partitions, mayWrite: !this.unwritable.has(name) }]
     })
   }
 

@@ -27,6 +27,8 @@ export interface SurveyedTopics {
   readonly names: readonly string[]
   /** The topics for which the source reports no READ permission. */
   readonly unreadable: readonly string[]
+  /** The same for WRITE. Absent if the source does not report permissions. */
+  readonly unwritable?: readonly string[] | undefined
   /** Why their configs could not be read. */
   readonly configsError: SourceError | undefined
 }

@@ -41,6 +41,7 @@ test('a preflight lists every check by name, changes nothing and keeps no connec
       'ADVERTISED_LISTENERS PASSED',
       'DESCRIBE_TOPICS PASSED',
       'READ_TOPICS PASSED',
+      'WRITE_TOPICS SKIPPED',
       'DESCRIBE_CONFIGS PASSED',
       'STATUS_TOPIC SKIPPED',
       'PEER_LINK SKIPPED',

@@ -1,4 +1,4 @@
-/** The connection of one lane to one source broker. It opens on demand, and knows how long the broker has been silent. */
+/** The connection of one lane to one source broker. It opens on demand, and measures the broker's silence. */
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'

@@ -16,11 +16,12 @@ import { CreateAclsApi } from '../../../src/protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../../../src/protocol/messages/31-delete-acls.ts'
 import { InboundTunnel } from '../../../src/tunnel/inbound-tunnel.ts'
 import { eventually } from '../../support/eventually.ts'
+import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { freePorts } from '../../support/free-port.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
-import { createTopic, fill, type Peer } from '../../support/scenarios/peers-fixture.ts'
+import { createTopic, fill, type Peer, valuesOf } from '../../support/scenarios/peers-fixture.ts'
 import {
   becomeEqual,
   type Configs,
@@ -160,6 +161,20 @@ test('a bidirectional link with one dialling side reverses a mirror and reverses
     await mirror.link.waitForStatus('stock', 'STOPPED')
     await writer.link.waitForStatus('stock', 'ACTIVE')
   }
+})
+
+test('records are forwarded only after the source side has opted in', async () => {
+  const configs = { 'connection.mode': 'INBOUND', 'mirror.produce.forwarding.enable': 'true' }
+  const destination = await createLink(inbound.node, 'forward', configs)
+  const { link } = await createLink(relays[1], 'forward', sourceSide)
+  await createTopic(source, 'payments', 2)
+  await reaches(destination, 'ACTIVE')
+  await destination.link.mirror('payments')
+  const write = () => writeRaw(destination.node, 'payments', { sequence: 0 })
+  await eventually(async () => match((await write()).message, /tunnel.allow.produce=true/))
+  await link.alter({ 'tunnel.allow.produce': 'true' })
+  await eventually(async () => deepStrictEqual(await write(), { error: 'NONE', offset: 0, message: '' }))
+  for (const side of [source, destination]) deepStrictEqual(await valuesOf(side, 'payments'), ['0'])
 })
 
 test('a cutover blocks writes only after the source side has opted in', async () => {

@@ -126,6 +126,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'interfaces/completion',
   'interfaces/config-files',
   'interfaces/rest-contract-plain',
+  'mirroring/forwarded-produce',
   'security/authorizer-java',
   'security/hostile-clients',
   'security/parser-fuzz',

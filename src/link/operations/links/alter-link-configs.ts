@@ -12,10 +12,11 @@ import { checkSchemaChanges } from './check-schema-changes.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
+import { writeWarnings } from './write-warnings.ts'
 
 /** Resolves when the new properties are in effect. Rejects, and changes nothing, if any of them is invalid. */
 export async function alterLinkConfigs(
-  context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes'>,
+  context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes' | 'runtime'>,
   subject: { link: string; changes: readonly LinkConfigChange[] },
   options: { validateOnly: boolean },
 ): Promise<AlterLinkReport> {
@@ -36,7 +37,8 @@ export async function alterLinkConfigs(
     await context.reconcile()
   }
   const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
-  return { warnings: [...altered.warnings, ...previews], cleared: altered.cleared }
+  const ofWrites = await writeWarnings(context, link, altered.configs)
+  return { warnings: [...altered.warnings, ...ofWrites, ...previews], cleared: altered.cleared }
 }
 
 function decided(

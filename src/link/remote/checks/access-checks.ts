@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import type { CheckList } from '../../api/check-list.ts'
+import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import {
@@ -14,6 +15,8 @@ import {
 } from '../../ports/index.ts'
 import { grantHint } from '../topics/grant-hint.ts'
 import { hintOf, sentence, validationFailed } from './reach-checks.ts'
+import { some } from './some-names.ts'
+import { checkWrites } from './write-check.ts'
 
 const STATUS_TOPIC = '__lockstep_status'
 
@@ -34,6 +37,8 @@ export async function checkAccess(checks: CheckList, survey: SourceSurvey, subje
     return
   }
   checkTopics(checks, topics)
+  if (forwardsProduce(subject.configs.overrides)) checkWrites(checks, topics.unwritable)
+  else checks.skipped('WRITE_TOPICS', 'The link does not forward Produce requests.')
   await checkStatusTopic(checks, topics, subject)
   await checkGroups(checks, survey, subject)
   await checkAcls(checks, survey, subject)
@@ -129,6 +134,3 @@ async function checkAcls(checks: CheckList, survey: SourceSurvey, { configs, sou
     checks.warn('ACLS', `ACLs of the remote cluster cannot be read: ${messageOf(error)}.`, hint)
   }
 }
-
-const some = (names: readonly string[]): string =>
-  names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ')

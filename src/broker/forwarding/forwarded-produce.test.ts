@@ -1,0 +1,242 @@
+/** Produce requests for a mirror that forwards, from the handler to the source's log and back. */
+import { deepEqual, equal, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { sleep } from '../../core/clock.ts'
+import { seededRandom } from '../../core/fakes/seeded-random.ts'
+import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
+import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { MirrorWriter } from '../../replica/mirror-writer.ts'
+import { ForwardingFixture } from '../fakes/forwarding-fixture.ts'
+import { NOW, produce } from '../fakes/requests.ts'
+
+/** The timestamp identifies a batch in the log. */
+const plain = (id = 0, more: Partial<BatchInput> = {}) =>
+  buildBatch({ records: [{ timestamp: NOW + BigInt(id), key: null, value: Buffer.alloc(100) }], ...more })
+const sequenced = (baseSequence: number, more: Partial<BatchInput> = {}) =>
+  plain(baseSequence, { producerId: 7n, producerEpoch: 0, baseSequence, ...more })
+const idsAt = async (fixture: ForwardingFixture, node = fixture.source) =>
+  (await fixture.headers(node)).map(({ baseTimestamp }) => Number(baseTimestamp - NOW))
+
+/** Fills in as the responses arrive. */
+function responses(...requests: Promise<(string | number)[]>[]): (string | number)[] {
+  const seen: (string | number)[] = []
+  for (const request of requests) void request.then(results => seen.push(...results))
+  return seen
+}
+
+const silence = () => new Promise<void>(() => {})
+
+test('acks=all and idempotent batches wait for the mirror, and acks=1 only for the source', async () => {
+  const fixture = await ForwardingFixture.start()
+  const send = fixture.connect()
+  const seen = responses(
+    send({ orders: plain(1) }, { acks: 0 }),
+    send({ orders: plain(2) }, { acks: 1 }),
+    send({ orders: plain(3) }),
+    send({ orders: sequenced(4) }, { acks: 1 }),
+  )
+  await fixture.advance(100)
+  deepEqual([seen, await idsAt(fixture)], [[1], [1, 2, 3, 4]])
+  await fixture.run()
+  deepEqual(seen, [1, 2, 3])
+  const producerIds = (await fixture.headers(fixture.node)).map(({ producerId }) => producerId)
+  deepEqual(producerIds, [-1n, -1n, -1n, forwardedProducerId(fixture.topicId, 7n)])
+})
+
+test('a retry gets its first offset, from the source or from the mirror', async () => {
+  const fixture = await ForwardingFixture.start()
+  const send = fixture.connect()
+  fixture.onWire = direction => (direction === 'response' ? Promise.reject(new Error('reset')) : undefined)
+  const lost = responses(send({ orders: sequenced(0) }))
+  await fixture.advance(200)
+  fixture.onWire = () => {}
+  const retried = responses(send({ orders: sequenced(0) }))
+  await fixture.advance(200)
+  deepEqual([lost, retried], [['REQUEST_TIMED_OUT'], []])
+  await fixture.run()
+  deepEqual([retried, await send({ orders: sequenced(0) }), fixture.requests], [[0], [0], 2])
+})
+
+test('no batch overtakes a failed first batch, at the source or in the promoted topic', async () => {
+  for (const next of ['open', 'writable'] as const) {
+    const fixture = await ForwardingFixture.start()
+    const send = fixture.connect()
+    fixture.become('unavailable')
+    deepEqual(await send({ orders: sequenced(0) }), ['NOT_ENOUGH_REPLICAS'])
+    fixture.become(next)
+    const seen = responses(...[1, 0, 1].map(sequence => send({ orders: sequenced(sequence) })))
+    await fixture.run()
+    deepEqual(seen, ['NOT_ENOUGH_REPLICAS', 0, 1])
+  }
+})
+
+test('held requests go on in order, to the source or to the promoted topic', async () => {
+  for (const next of ['open', 'writable'] as const) {
+    const fixture = await ForwardingFixture.start()
+    const send = fixture.connect()
+    fixture.become('held')
+    const seen = responses(...[0, 1, 2].map(sequence => send({ orders: sequenced(sequence) })))
+    await fixture.advance(20_000)
+    deepEqual([seen, fixture.requests], [[], 0])
+    fixture.become(next)
+    await fixture.run()
+    deepEqual(seen, [0, 1, 2])
+    equal((await idsAt(fixture)).length, next === 'open' ? 3 : 0)
+  }
+})
+
+test('a hold ends with a retriable error before the client times out', async () => {
+  const fixture = await ForwardingFixture.start()
+  fixture.become('held')
+  const seen = responses(fixture.connect()({ orders: plain() }))
+  await fixture.advance(29_000)
+  deepEqual(seen, ['NOT_LEADER_OR_FOLLOWER'])
+})
+
+test('after a failover, local records do not acknowledge a batch that only the source has', async () => {
+  const fixture = await ForwardingFixture.start()
+  const seen = responses(fixture.connect()({ orders: plain(1) }))
+  await fixture.advance(100)
+  fixture.become('writable')
+  deepEqual(await fixture.connect()({ orders: plain(2) }), [0])
+  deepEqual(seen, ['NOT_LEADER_OR_FOLLOWER'])
+})
+
+test('an offset at which the mirror has another record acknowledges nothing', async () => {
+  const fixture = await ForwardingFixture.start()
+  const mirror = new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas)
+  await mirror.append(plain(9), { endOffset: 0, leaderEpoch: 0 })
+  const seen = responses(fixture.connect()({ orders: plain(1) }))
+  await fixture.run()
+  deepEqual(seen, ['REQUEST_TIMED_OUT'])
+})
+
+test('a lagging mirror refuses acks=all before the source gets another copy', async () => {
+  const fixture = await ForwardingFixture.start()
+  const send = fixture.connect()
+  const seen = responses(send({ orders: plain(1) }))
+  await fixture.advance(29_000)
+  deepEqual([seen, await send({ orders: plain(1) })], [['REQUEST_TIMED_OUT'], ['NOT_ENOUGH_REPLICAS']])
+  await fixture.fetch()
+  fixture.lagMs = 60_000
+  deepEqual(await send({ orders: plain(2) }), ['NOT_ENOUGH_REPLICAS'])
+  deepEqual([await send({ orders: plain(3) }, { acks: 1 }), await idsAt(fixture)], [[1], [1, 3]])
+})
+
+test('a silent or unreachable source delays the local topic of a connection once, by two seconds', async () => {
+  for (const fault of ['silent', 'unreachable']) {
+    const fixture = await ForwardingFixture.start()
+    const send = fixture.connect()
+    fixture.onWire = silence
+    fixture.isReachable = fault === 'silent'
+    const seen = responses(send({ orders: sequenced(0), local: plain() }))
+    await fixture.advance(2000)
+    deepEqual(seen, ['REQUEST_TIMED_OUT', 0])
+    for (const offset of [1, 2, 3]) {
+      await fixture.advance(1000)
+      deepEqual(await send({ orders: sequenced(0), local: plain() }), ['NOT_ENOUGH_REPLICAS', offset])
+    }
+  }
+})
+
+test('a batch waits for a source that comes back, and is withdrawn by a failover', async () => {
+  for (const failsOver of [false, true]) {
+    const fixture = await ForwardingFixture.start()
+    fixture.isReachable = false
+    const seen = responses(fixture.connect()({ orders: plain(1) }))
+    await fixture.advance(5000)
+    if (failsOver) fixture.become('writable')
+    fixture.isReachable = true
+    await fixture.run(15_000)
+    deepEqual([seen, await idsAt(fixture)], failsOver ? [['NOT_LEADER_OR_FOLLOWER'], []] : [[0], [1]])
+  }
+})
+
+test('the bytes in flight are bounded while the source is silent', async () => {
+  const fixture = await ForwardingFixture.start()
+  fixture.onWire = silence
+  const large = buildBatch({ records: [{ timestamp: NOW, key: null, value: Buffer.alloc(16 << 20) }] })
+  const seen = responses(...Array.from({ length: 5 }, () => fixture.connect()({ orders: large })))
+  await fixture.advance(100)
+  deepEqual([seen, fixture.requests], [['NOT_ENOUGH_REPLICAS'], 4])
+})
+
+test("the source's limits and codec apply, and a damaged batch gets no new CRC", async () => {
+  const fixture = await ForwardingFixture.start({}, { 'max.message.bytes': '150', 'compression.type': 'gzip' })
+  const send = fixture.connect()
+  const damaged = sequenced(0).fill(1, 100, 101)
+  const batches = [plain(), damaged, sequenced(0, { compression: 'zstd' })]
+  const seen = responses(...batches.map(orders => send({ orders })))
+  await fixture.run()
+  deepEqual(seen.toSorted(), [0, 'CORRUPT_MESSAGE', 'MESSAGE_TOO_LARGE'])
+  deepEqual(
+    (await fixture.headers(fixture.node)).map(({ attributes }) => attributes),
+    [1],
+  )
+})
+
+test('a batch that was forwarded before, or whose producer id cannot be mapped, is refused', async () => {
+  const fixture = await ForwardingFixture.start()
+  const cases: [Buffer, RegExp][] = [
+    [plain(0, { leaderEpoch: -2 }), /not forwarded again/],
+    [sequenced(0, { producerId: 1n << 40n }), /too large to forward/],
+  ]
+  for (const [records, message] of cases) {
+    const response = await produce(fixture.node, { records })
+    ok(response?.errorCode === 44 && message.test(response.errorMessage ?? ''), response?.errorMessage ?? '')
+  }
+  equal(fixture.requests, 0)
+})
+
+/** Pipelines five batches. An idempotent producer continues at its first failed batch. Others never retry. */
+async function produceAll(fixture: ForwardingFixture, count: number, isIdempotent: boolean) {
+  const offsets = new Map<number, number>()
+  let send = fixture.connect()
+  for (let next = 0, round = 0; next < count; round++) {
+    const ids = Array.from({ length: Math.min(5, count - next) }, (_, index) => next + index)
+    const results = await Promise.all(ids.map(id => send({ orders: isIdempotent ? sequenced(id) : plain(id) })))
+    for (const [index, [result]] of results.entries()) if (typeof result === 'number') offsets.set(next + index, result)
+    const failed = results.findIndex(([result]) => typeof result !== 'number')
+    // Clients give up on a first batch that is out of order.
+    ok(results[failed]?.[0] !== 'OUT_OF_ORDER_SEQUENCE_NUMBER')
+    next += isIdempotent && failed >= 0 ? failed : ids.length
+    if (round % 3 === 2) send = fixture.connect()
+  }
+  return offsets
+}
+
+for (const isIdempotent of [true, false])
+  test(`${isIdempotent ? 'each batch is written once' : 'no batch is resent'}, in order, under faults`, async () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const fixture = await ForwardingFixture.start()
+      const random = seededRandom(seed)
+      fixture.onWire = async () => {
+        await sleep(fixture.clock, Math.floor(random() * 30))
+        if (random() < 0.08) throw new Error('reset')
+      }
+      const producing = produceAll(fixture, 25, isIdempotent)
+      let isDone = false
+      const finish = () => {
+        isDone = true
+      }
+      void producing.then(finish, finish)
+      for (let step = 0; !isDone; step++) {
+        ok(step < 2000, `seed ${seed} makes no progress`)
+        if (random() < 0.1) Object.assign(fixture, { leader: 3 - fixture.leader, leaderEpoch: fixture.leaderEpoch + 1 })
+        if (random() < 0.5) await fixture.fetch()
+        fixture.isReachable = random() < 0.9
+        fixture.become(random() < 0.1 ? 'held' : 'open')
+        await fixture.advance(50)
+      }
+      const offsets = await producing
+      const written = await idsAt(fixture)
+      const mirrored = await idsAt(fixture, fixture.node)
+      deepEqual(
+        written,
+        [...new Set(written)].toSorted((a, b) => a - b),
+        `seed ${seed}`,
+      )
+      for (const [id, offset] of offsets) equal(mirrored[offset], id, `seed ${seed}`)
+      ok(offsets.size >= (isIdempotent ? 25 : 1), `seed ${seed}`)
+    }
+  })
