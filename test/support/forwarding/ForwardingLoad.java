@@ -31,7 +31,7 @@ public final class ForwardingLoad {
 
     private static KafkaProducer<String, String> open(JsonNode plan, JsonNode spec) {
         Properties properties = new Properties();
-        plan.get("properties").fields().forEachRemaining(field -> properties.put(field.getKey(), field.getValue().asText()));
+        plan.get("properties").properties().forEach(field -> properties.put(field.getKey(), field.getValue().asText()));
         properties.put("bootstrap.servers", plan.get("bootstrap").asText());
         properties.put("acks", spec.get("acks").asText());
         properties.put("enable.idempotence", spec.get("idempotent").asText());

@@ -65,6 +65,10 @@ func produce(plan loadPlan, spec producerSpec, ledger *os.File) {
 	if plan.Properties.User != "" {
 		options = append(options, kgo.SASL(plain.Auth{User: plan.Properties.User, Pass: plan.Properties.Password}.AsMechanism()))
 	}
+	if spec.Acks == "0" {
+		// A broker closes the connection when it no longer leads, but franz-go then only reconnects.
+		options = append(options, kgo.MetadataMaxAge(5*time.Second))
+	}
 	if !spec.Idempotent {
 		options = append(options, kgo.DisableIdempotentWrite())
 	}
