@@ -42,7 +42,7 @@ interface Client {
 }
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
-const MODES = ['idempotent', 'all', '1', '0'] as const
+const ACKS = ['all', '1', '0'] as const
 const JVM = ['-Xmx256m', ...quickJvm, '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
 const fileHere = (name: string): string => join(import.meta.dirname, name)
 
@@ -87,16 +87,22 @@ interface Running {
 
 type Acknowledged = ReadonlyMap<ProducerSpec, readonly NumberedRecord[]>
 
-const specsOf = (client: ClientName): ProducerSpec[] =>
-  CLIENTS[client].codecs
-    .flatMap(codec => MODES.map(mode => ({ codec, mode })))
-    .map(({ codec, mode }, index) => ({
-      name: `${client}-${mode}-${codec}`,
-      acks: mode === 'idempotent' ? 'all' : mode,
-      idempotent: mode === 'idempotent',
-      codec,
-      partition: index % PARTITIONS,
-    }))
+/** An idempotent producer for each codec, and a plain one for each `acks`, whose codec varies with the client. */
+function specsOf(client: ClientName): ProducerSpec[] {
+  const { codecs }: Client = CLIENTS[client]
+  const shift = Object.keys(CLIENTS).indexOf(client)
+  const idempotent = codecs.map(codec => ({ acks: 'all' as const, idempotent: true, codec }))
+  const plain = ACKS.map((acks, index) => ({
+    acks,
+    idempotent: false,
+    codec: codecs[(index + 2 * shift) % codecs.length] as Codec,
+  }))
+  return [...idempotent, ...plain].map((spec, index) => ({
+    ...spec,
+    name: `${client}-${spec.idempotent ? 'idempotent' : spec.acks}-${spec.codec}`,
+    partition: (index + shift) % PARTITIONS,
+  }))
+}
 
 const lastNumber = (records: readonly NumberedRecord[], { name }: ProducerSpec): number =>
   records.reduce((last, record) => (record.name === name ? Math.max(last, record.number) : last), -1)

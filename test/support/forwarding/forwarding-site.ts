@@ -1,10 +1,11 @@
 /**
  * The clusters of the forwarding proof, both with SASL and an authorizer: a source of two brokers, and a destination of
  * three brokers and two joined nodes from the installed package. In both, broker 1 is also the controller.
+ * Sessions have Kafka's default length: with short ones, a busy machine would fence the standby while a node is down.
  */
 import { javaProperties } from '../clients/client-security.ts'
 import { PERMISSIONS } from '../degraded/joined-site.ts'
-import { DETECTION, LINK_CONFIGS } from '../degraded/site.ts'
+import { LINK_CONFIGS } from '../degraded/site.ts'
 import { eventually } from '../eventually.ts'
 import { installedPackage } from '../installed-package.ts'
 import { JavaDriver } from '../java/driver.ts'
@@ -43,7 +44,7 @@ const OF_LINK = [
 /** `app` may write only these topics, and only by literal ACLs, so a DENY on them would also deny InitProducerId. */
 export async function startForwardingSite(opened: Opened, topics: readonly string[]): Promise<ForwardingSite> {
   const { root } = await installedPackage()
-  const secured = { ...securityOf('broker'), ...DETECTION }
+  const secured = securityOf('broker')
   const replicated = { 'default.replication.factor': '3', 'offsets.topic.replication.factor': '3' }
   const [cluster, source, driver] = await opened.all<[KafkaCluster, KafkaCluster, JavaDriver]>([
     KafkaCluster.start({
@@ -63,7 +64,6 @@ export async function startForwardingSite(opened: Opened, topics: readonly strin
   for (const topic of topics) await there.createTopic(topic, { assignments })
 
   const properties = {
-    ...DETECTION,
     ...securityOf('lockstep'),
     'rest.allow.anonymous': 'true',
     'super.users': `${SUPER_USERS};User:ANONYMOUS`,
