@@ -1,13 +1,13 @@
 /**
  * `npm run test:degraded`: every operation under every condition and under seeded pairs of them, against real Kafka.
- * `--client` selects client mode instead of joined mode.
+ * `--client` selects client mode instead of joined mode, and `--only` a comma-separated list of operations.
  */
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { seededRandom } from '../src/core/fakes/seeded-random.ts'
-import { type Column, columnNamed, MATRICES, nameOf, samplePairs } from '../test/support/degraded/matrices.ts'
+import { type Column, columnNamed, MATRICES, nameOf, samplePairs, withRows } from '../test/support/degraded/matrices.ts'
 import { runColumns } from '../test/support/degraded/round.ts'
 import type { Site } from '../test/support/degraded/site.ts'
 import { chosenSeed } from '../test/support/scenarios/chance.ts'
@@ -15,13 +15,15 @@ import { chosenSeed } from '../test/support/scenarios/chance.ts'
 const { values, positionals } = parseArgs({
   options: {
     client: { type: 'boolean', default: false },
+    only: { type: 'string' },
     pairs: { type: 'string', default: '6' },
     out: { type: 'string', default: '.cache/degraded' },
   },
   allowPositionals: true,
 })
 const seed = chosenSeed()
-const matrix = MATRICES[values.client ? 'client' : 'joined']
+const whole = MATRICES[values.client ? 'client' : 'joined']
+const matrix = values.only === undefined ? whole : withRows(whole, values.only)
 const singles = matrix.conditions.map(condition => [condition])
 const columns =
   positionals.length > 0

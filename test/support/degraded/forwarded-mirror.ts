@@ -4,6 +4,7 @@ import { FORWARDING_KEY } from '../../../src/link/config/forwarding-configs.ts'
 import { eventually } from '../eventually.ts'
 import { ForwardingLoad, PARTITIONS, readNumbered } from '../forwarding/forwarding-load.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
+import type { Opened } from '../opened.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import { LINK_CONFIGS, type Site } from './site.ts'
 
@@ -14,6 +15,7 @@ interface Place {
   readonly site: Site
   readonly topic: string
   readonly node: LockstepNode
+  readonly opened: Opened
 }
 
 /** A condition may block the producers until the site is healed. */
@@ -36,7 +38,7 @@ export async function startForwardedProducers(place: Place): Promise<void> {
   await site.there.createTopic(topic, { partitions: PARTITIONS, replicationFactor: site.source.brokers.length })
   await (await linkOf(place)).mirror(topic)
   const { auth } = site.application
-  const load = await ForwardingLoad.start(site.opened, {
+  const load = await ForwardingLoad.start(place.opened, {
     bootstrap: site.cluster.bootstrap,
     ...(auth && { auth }),
     topics: [topic],

@@ -5,7 +5,7 @@ import { CLIENT_CONDITIONS } from './client-conditions.ts'
 import { startClientSite } from './client-site.ts'
 import { type Condition, JOINED_CONDITIONS } from './conditions.ts'
 import { startJoinedSite } from './joined-site.ts'
-import { CLIENT_OPERATIONS, OPERATIONS, type Operation, type OperationName } from './operations.ts'
+import { CLIENT_OPERATIONS, OPERATION_NAMES, OPERATIONS, type Operation, type OperationName } from './operations.ts'
 import type { Site } from './site.ts'
 
 export type Column = readonly Condition[]
@@ -13,6 +13,8 @@ export type Column = readonly Condition[]
 export interface Matrix {
   readonly startSite: () => Promise<Site>
   readonly operations: Readonly<Record<OperationName, Operation>>
+  /** The operations to run. Default: all. */
+  readonly rows?: readonly OperationName[]
   readonly conditions: readonly Condition[]
   /** True if a round leaves the site as it found it. */
   readonly reusesSite: boolean
@@ -27,6 +29,16 @@ export const MATRICES = {
     reusesSite: true,
   },
 } as const satisfies Record<string, Matrix>
+
+/** `promote,failover`. Only a drain changes a site for good, so the columns share it without that row. */
+export function withRows(matrix: Matrix, text: string): Matrix {
+  const rows = text.split(',').map(name => {
+    const found = OPERATION_NAMES.find(known => known === name)
+    if (!found) throw new Error(`"${name}" is none of ${OPERATION_NAMES.join(', ')}`)
+    return found
+  })
+  return { ...matrix, rows, reusesSite: matrix.reusesSite || !rows.includes('drain') }
+}
 
 export const nameOf = (column: Column): string => column.map(({ name }) => name).join('+')
 

@@ -3,6 +3,7 @@ import { deepStrictEqual, notStrictEqual, ok, strictEqual } from 'node:assert/st
 import { FORWARDING_KEY } from '../../../src/link/config/forwarding-configs.ts'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
+import type { Opened } from '../opened.ts'
 import { partitionsAt } from '../scenarios/broker-view.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
@@ -22,6 +23,8 @@ export interface Cell {
   readonly node: LockstepNode
   /** The node to drain. */
   readonly drained: NodeId
+  /** Closed at the end of the round. */
+  readonly opened: Opened
 }
 
 export interface Operation {

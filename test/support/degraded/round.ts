@@ -9,6 +9,7 @@ import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { eventually } from '../eventually.ts'
+import { Opened } from '../opened.ts'
 import { integerBelow } from '../scenarios/chance.ts'
 import type { Condition } from './conditions.ts'
 import type { Column, Matrix } from './matrices.ts'
@@ -59,12 +60,15 @@ export async function* runColumns(
     for (const [number, column] of columns.entries()) {
       site ??= await matrix.startSite()
       let hasPassed = false
+      const opened = new Opened()
       try {
-        const results = await new Round(site, column, await site.roles(), number).run(matrix, seededRandom(seed))
+        const round = new Round(site, column, { roles: await site.roles(), number, opened })
+        const results = await round.run(matrix, seededRandom(seed))
         hasPassed = results.every(({ outcome }) => outcome !== 'failed')
         yield [column, results]
       } finally {
         if (!hasPassed) onFailure(site, column)
+        await opened.close()
       }
       if (matrix.reusesSite) continue
       await site.close()
@@ -81,18 +85,20 @@ class Round {
   readonly #roles: Roles
   /** Keeps its topics apart from those of earlier rounds. */
   readonly #number: number
+  readonly #opened: Opened
   readonly #startedMs = performance.now()
 
-  constructor(site: Site, conditions: Column, roles: Roles, number: number) {
+  constructor(site: Site, conditions: Column, { roles, number, opened }: { roles: Roles; number: number; opened: Opened }) {
     this.#site = site
     this.#conditions = conditions
     this.#roles = roles
     this.#number = number
+    this.#opened = opened
   }
 
   async run(matrix: Matrix, random: Random): Promise<CellResult[]> {
     const status = this.#runOf('status')
-    const operations = OPERATION_NAMES.map(name => {
+    const operations = (matrix.rows ?? OPERATION_NAMES).map(name => {
       const operation = matrix.operations[name]
       return [this.#runOf(name, operation.link), operation] as const
     })
@@ -102,6 +108,7 @@ class Round {
       await delay(Math.max(...this.#conditions.map(({ detectionMs = DETECTION_MS }) => detectionMs)))
     const stage = async (number: number, interrupt = async () => {}) => {
       const rows = operations.filter(([, operation]) => (operation.stage ?? 0) === number)
+      if (number > 0 && rows.length === 0) return
       const dryRuns = await Promise.all(rows.map(([run, operation]) => this.#begin(run, operation)))
       const judged = rows.map(([run, operation], at) => this.#step(run, () => this.#judge(run, operation, dryRuns[at])))
       await Promise.all([...judged, interrupt().then(() => this.#step(status, () => this.#checkStatus(status)))])
@@ -124,7 +131,8 @@ class Round {
   #runOf(name: CellResult['name'], link = LINK): Run {
     const disabled = this.#conditions.find(({ disables }) => disables)?.disables
     const node = this.#site.nodes[this.#roles[disabled === 'coordinator' ? 'other' : 'coordinator']]
-    const cell = { site: this.#site, topic: `${name}-${this.#number}`, node, drained: this.#roles[disabled ?? 'other'] }
+    const drained = this.#roles[disabled ?? 'other']
+    const cell = { site: this.#site, topic: `${name}-${this.#number}`, node, drained, opened: this.#opened }
     return { name, cell, link, transcript: [], outcome: 'completed' }
   }
 

@@ -48,8 +48,6 @@ export interface Site {
   readonly healPaths: () => void
   /** Restores all paths, and starts or thaws every process that is not running. */
   readonly heal: () => Promise<void>
-  /** What a row adds to it is closed with the site. */
-  readonly opened: Opened
   readonly close: () => Promise<void>
 }
 
@@ -77,7 +75,7 @@ export async function openSite<S extends Site>(start: (opened: Opened) => Promis
   }
 }
 
-interface Clusters extends Pick<Site, 'cluster' | 'source' | 'here' | 'application' | 'there' | 'opened'> {
+interface Clusters extends Pick<Site, 'cluster' | 'source' | 'here' | 'application' | 'there'> {
   readonly paths: NetworkPaths
 }
 
@@ -121,7 +119,7 @@ export async function startClusters(opened: Opened, options: ClustersOptions): P
   }
   const here = sideOf(cluster, authOf('admin'))
   await grant(cluster, here, options.permissions)
-  return { opened, paths, cluster, source, here, application: sideOf(cluster, authOf('app')), there: sideOf(source) }
+  return { paths, cluster, source, here, application: sideOf(cluster, authOf('app')), there: sideOf(source) }
 }
 
 /** The members of a site that break and heal it. */
