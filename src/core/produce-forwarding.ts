@@ -3,6 +3,15 @@
 export interface ProduceForwarding {
   /** Undefined unless batches for this topic are forwarded, so that the write gate decides. Does no I/O. */
   route(topicId: string): ForwardingRoute | undefined
+  /** Absent if no other broker can lead. */
+  readonly leaders?: ClusterLeaders
+}
+
+export interface ClusterLeaders {
+  /** True if this node has had no contact with a controller for so long that it may have lost its leaderships. */
+  isCutOff(): boolean
+  /** True if a Kafka broker leads the partition, and rejects records because of the write fence. */
+  isLedBehindFence(topicId: string, partition: number): boolean
 }
 
 /** Topics with the same link id share a source. */

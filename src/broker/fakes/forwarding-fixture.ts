@@ -25,6 +25,8 @@ export class ForwardingFixture {
   leaderEpoch = 0
   isReachable = true
   lagMs: number | null = 0
+  isCutOff = false
+  isLedBehindFence = false
   /** Called before the source handles a request, and before its response arrives. A rejection ends the connection. */
   onWire: (direction: 'request' | 'response') => Promise<void> | void = () => {}
   /** The number of Produce requests that were written to a connection. */
@@ -47,8 +49,9 @@ export class ForwardingFixture {
     const fixture = new ForwardingFixture()
     const { clock } = fixture
     const route = (topicId: string) => (topicId === fixture.topicId ? fixture.#route() : undefined)
+    const leaders = { isCutOff: () => fixture.isCutOff, isLedBehindFence: () => fixture.isLedBehindFence }
     fixture.source = await TestNode.start({ clock })
-    fixture.node = await TestNode.start({ ...options, clock, forwarding: { route } })
+    fixture.node = await TestNode.start({ ...options, clock, forwarding: { route, leaders } })
     await fixture.source.createTopic('orders', { configs: sourceConfigs })
     for (const topic of ['orders', 'local']) await fixture.node.createTopic(topic)
     return fixture

@@ -15,11 +15,14 @@ import { intactClientBatch } from '../../replica/validate-client-batch.ts'
 import { FirstBatches } from './first-batches.ts'
 import { acknowledgment, type Flight, notForwarded, outcomeOfFlight } from './forward-batch.ts'
 import { ForwardingClients } from './forwarding-clients.ts'
+import { LeaderChanges, type PartitionResult } from './leader-changes.ts'
 
 /** One Produce request. */
 export interface ForwardingCall {
   readonly client: ClientContext
   readonly acks: number
+  /** Also true on a node that may have lost its leaderships, which could otherwise acknowledge a lost batch. */
+  readonly waitsForReplicas: boolean
   readonly version: number
   /** The monotonic time of the response at the latest. */
   readonly untilMs: number
@@ -40,6 +43,8 @@ type IntactBatch = ClientBatch & ReturnType<typeof intactClientBatch>
 const TIMEOUT_SHARE = 0.9
 /** Kafka applies the timeout only to acks=all, so other requests may have an arbitrary one. */
 const WAIT_MS_MIN = 5000
+/** On a node without a controller. If its followers have left for another leader, the client should follow soon. */
+const CUT_OFF_WAIT_MS = 5000
 /** How long a source or a mirror may delay the other topics of a connection. */
 const SHARED_WAIT_MS = 2000
 /** The same for a hold, which lasts about 3 seconds in a large cutover. */
@@ -56,6 +61,7 @@ export class ForwardedProduce {
   readonly #clock: Clock
   readonly #clients: ForwardingClients
   readonly #firstBatches: FirstBatches
+  readonly #leaderChanges: LeaderChanges
   /** By link id. */
   readonly #inFlightBytes = new Map<string, number>()
   readonly #lateMirrors = new WeakMap<Partition, { endOffset: number; sinceMs: number; untilMs: number }>()
@@ -65,6 +71,7 @@ export class ForwardedProduce {
     this.#clock = clock
     this.#clients = new ForwardingClients(clock)
     this.#firstBatches = new FirstBatches(clock)
+    this.#leaderChanges = new LeaderChanges(port, clock)
   }
 
   begin(
@@ -73,8 +80,16 @@ export class ForwardedProduce {
   ): ForwardingCall {
     const { acks, timeoutMs } = request
     const waitMs = Math.max(timeoutMs * TIMEOUT_SHARE, acks === -1 ? 0 : WAIT_MS_MIN)
-    const untilMs = this.#clock.monotonicMs() + waitMs
-    return { client: origin.client, version: origin.version, acks, untilMs, blocking: [] }
+    const isCutOff = this.#port.leaders?.isCutOff() === true
+    const untilMs = this.#clock.monotonicMs() + (isCutOff ? Math.min(waitMs, CUT_OFF_WAIT_MS) : waitMs)
+    const waitsForReplicas = acks === -1 || isCutOff
+    return { client: origin.client, version: origin.version, acks, waitsForReplicas, untilMs, blocking: [] }
+  }
+
+  /** Call it before the client learns of these errors. */
+  async admitErrors({ client, untilMs }: ForwardingCall, errors: readonly PartitionResult[]): Promise<void> {
+    const limitMs = this.#clients.of(client).isShared ? this.#clock.monotonicMs() + SHARED_HOLD_MS : untilMs
+    await this.#leaderChanges.admit(errors, { untilMs: Math.min(untilMs, limitMs), signal: client.signal })
   }
 
   /** Notes the topics of a request, and returns true if one of them is held. */
@@ -165,7 +180,7 @@ export class ForwardedProduce {
       partition,
       header,
       // After a failover, the producer's next sequence number must follow the last one that the mirror has.
-      waitsForMirror: isIdempotent || call.acks === -1,
+      waitsForMirror: isIdempotent || call.waitsForReplicas,
       interrupted: route.interrupted,
       // An early error would duplicate a batch that is not idempotent.
       untilMs: nowMs + (isIdempotent ? sendWithinMs : timeoutMs),

@@ -16,6 +16,7 @@
  */
 
 import type { Uuid } from '../../core/uuid.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { isInternalTopic } from '../../metadata/topic-names.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { ProduceApi, type ProduceRequest, type ProduceResponse } from '../../protocol/messages/00-produce.ts'
@@ -26,6 +27,7 @@ import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { allowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
 import type { ClientBatch, ForwardingCall } from '../forwarding/forwarded-produce.ts'
+import type { PartitionResult } from '../forwarding/leader-changes.ts'
 import { type BrokerContext, CloseConnection, handlerOf, RequestFailure, type RequestOrigin } from '../handler.ts'
 import { type ResolvedTopic, resolveTopic } from '../resolve-topic.ts'
 import { checkTransactions, isTransactionalData, noChecks, type TransactionChecks } from '../transactional-produce.ts'
@@ -33,7 +35,8 @@ import { checkTransactions, isTransactionalData, noChecks, type TransactionCheck
 /** Kafka's admin client may write internal topics by this name. */
 const ADMIN_CLIENT_ID = '__admin_client'
 
-type PartitionData = ProduceRequest['topicData'][number]['partitionData'][number]
+type TopicData = ProduceRequest['topicData'][number]
+type PartitionData = TopicData['partitionData'][number]
 
 export const produce = handlerOf(ProduceApi, {
   versions: { min: 3, max: 13 },
@@ -65,7 +68,11 @@ export const produce = handlerOf(ProduceApi, {
     // All appends have their place in the queues of their partitions: the disk works for several requests at a time.
     origin.progress.accepted()
     const topics = await Promise.all(appends)
+    const errors = topics.flatMap(errorsOf)
+    if (errors.length > 0) await forwardedProduce.admitErrors(call, errors)
     if (acks === 0) return closeAfterError(topics.flatMap(topic => topic.outcomes))
+    // The leader may have changed during a wait.
+    const { image } = broker.controller
     const endpoints = new Map<number, NodeEndpoint>()
     return {
       responses: topics.map(({ data, topic, outcomes }) => ({
@@ -73,7 +80,7 @@ export const produce = handlerOf(ProduceApi, {
         topicId: data.topicId,
         partitionResponses: data.partitionData.flatMap(({ index }, i) => {
           const outcome = outcomes[i]
-          return outcome ? responseOf(outcome, { index, topic, origin, endpoints }) : []
+          return outcome ? responseOf(outcome, { index, topic, origin, image, endpoints }) : []
         }),
       })),
       nodeEndpoints: [...endpoints.values()],
@@ -108,7 +115,7 @@ interface OnePartition {
 /** The batches of a request for the partitions that this node leads. */
 const ledBatches = (
   broker: BrokerContext,
-  topics: readonly { data: ProduceRequest['topicData'][number]; topic: ResolvedTopic }[],
+  topics: readonly { data: TopicData; topic: ResolvedTopic }[],
 ): ClientBatch[] =>
   topics.flatMap(({ data, topic: { image } }) =>
     data.partitionData.flatMap(({ index, records }) => {
@@ -143,7 +150,7 @@ async function appendOne(broker: BrokerContext, one: OnePartition): Promise<Appe
     partition,
     {
       records: data.records,
-      acks: request.acks,
+      acks: one.call.waitsForReplicas ? -1 : request.acks,
       timeoutMs: Math.max(0, request.timeoutMs),
       produceVersion: origin.version,
       refusal: () => broker.writeGate.refusal(image.id, image.name, 'produce'),
@@ -175,6 +182,19 @@ const isAcks = (acks: number): acks is Acks => acks === 0 || acks === 1 || acks 
 const hasTransactionalRecords = (request: ProduceRequest): boolean =>
   request.topicData.some(topic => topic.partitionData.some(isTransactionalData))
 
+function errorsOf(of: {
+  data: TopicData
+  topic: ResolvedTopic
+  outcomes: readonly AppendOutcome[]
+}): PartitionResult[] {
+  const topicId = of.topic.image?.id
+  if (topicId === undefined || of.outcomes.every(({ errorCode }) => errorCode === ErrorCode.NONE)) return []
+  return of.data.partitionData.flatMap(({ index }, i) => {
+    const errorCode = of.outcomes[i]?.errorCode ?? ErrorCode.NONE
+    return errorCode === ErrorCode.NONE ? [] : { topicId, index, errorCode }
+  })
+}
+
 function closeAfterError(outcomes: readonly AppendOutcome[]): undefined {
   const failed = outcomes.filter(outcome => outcome.errorCode !== ErrorCode.NONE)
   if (failed.length === 0) return undefined
@@ -184,7 +204,13 @@ function closeAfterError(outcomes: readonly AppendOutcome[]): undefined {
 
 function responseOf(
   outcome: AppendOutcome,
-  of: { index: number; topic: ResolvedTopic; origin: RequestOrigin; endpoints: Map<number, NodeEndpoint> },
+  of: {
+    index: number
+    topic: ResolvedTopic
+    origin: RequestOrigin
+    image: MetadataImage
+    endpoints: Map<number, NodeEndpoint>
+  },
 ): Input<typeof ProduceResponse>['responses'][number]['partitionResponses'][number] {
   const response = {
     index: of.index,
@@ -199,11 +225,8 @@ function responseOf(
     errorMessage: outcome.errorMessage,
   }
   if (outcome.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || of.origin.version < 10) return response
-  const { leader, endpoint } = currentLeader(
-    of.origin.image,
-    of.topic.image?.partitions[of.index],
-    of.origin.client.listener,
-  )
+  const placed = of.topic.image && of.image.topics.get(of.topic.image.id)?.partitions[of.index]
+  const { leader, endpoint } = currentLeader(of.image, placed, of.origin.client.listener)
   if (endpoint) of.endpoints.set(endpoint.nodeId, endpoint)
   return { ...response, currentLeader: leader }
 }

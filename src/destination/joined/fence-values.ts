@@ -2,6 +2,7 @@
  * The topic configs and ACLs that keep clients from writing to a mirror while a Kafka broker leads it. JoinedFence
  * applies and removes them.
  */
+import type { Uuid } from '../../core/uuid.ts'
 import type { FenceKind } from '../../link/ports/index.ts'
 import {
   type AclEntry,
@@ -13,6 +14,7 @@ import {
   WILDCARD,
 } from '../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../metadata/authorizer.ts'
+import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import { ConfigResourceType, configOverrides, type MetadataImage } from '../../metadata/metadata-image.ts'
 
 /**
@@ -81,6 +83,13 @@ export function missingConfigs(
 ): Map<string, string> {
   const overrides = configOverrides(image, { type: ConfigResourceType.TOPIC, name: topic })
   return new Map([...wanted].filter(([key, value]) => overrides.get(key) !== value))
+}
+
+/** True if a Kafka broker leads the partition, and has the size limit of the fence. */
+export function isLedBehindFence(image: MetadataImage, topicId: Uuid, partition: number): boolean {
+  const topic = image.topics.get(topicId)
+  if (!topic || !isJavaBroker(image, topic.partitions[partition]?.leader ?? -1)) return false
+  return !missingConfigs(image, topic.name).has('max.message.bytes')
 }
 
 /** The fence ACLs that the topic lacks, in creation order. */

@@ -8,7 +8,7 @@ import { randomUuid } from '../../core/uuid.ts'
 import type { FenceKind, HandOverCompletion } from '../../link/ports/index.ts'
 import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
-import { allowAll, denyWrite, fenceConfigs } from './fence-values.ts'
+import { allowAll, denyWrite, fenceConfigs, isLedBehindFence } from './fence-values.ts'
 import { JoinedFence } from './joined-fence.ts'
 
 const topicId = fakeId('orders')
@@ -124,4 +124,15 @@ test('a missing standby and a missing listener are risks', async () => {
   const external = { name: 'EXTERNAL', host: 'broker', port: 9094, securityProtocol: 0 }
   cluster.brokers.set(1, { ...broker, listeners: new Map([...broker.listeners, [external.name, external]]) })
   match(fence.forwarding.risks().join(), /Node 1001 lacks the listener EXTERNAL /)
+})
+
+test('a partition is led behind the fence only while a Kafka broker leads and the size limit is set', async () => {
+  const { cluster, change, handOver } = await fixture()
+  const isBehind = () => isLedBehindFence(cluster.image, topicId, 0)
+  await change('forwarding')
+  equal(isBehind(), false)
+  Object.assign(cluster.topics.get('orders')?.[0] ?? {}, { leader: 1 })
+  equal(isBehind(), true)
+  await handOver()
+  equal(isBehind(), false)
 })

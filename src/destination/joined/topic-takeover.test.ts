@@ -196,3 +196,9 @@ test('another node is deposed by this one where it is in sync, and otherwise by 
     [1001, 2, 1001],
   )
 })
+
+test('a partition passes from another node to this one without a Kafka leader in between', async () => {
+  const { cluster, fence } = fixture([[1002, 1001, 1, 2]])
+  await fence.stage(orders)
+  deepEqual(cluster.commands, ['orders-0 to 1001,1,2'])
+})

@@ -151,7 +151,10 @@ export class TopicTakeover {
     // After a failover without a broker, the addition of that broker stays pending until it returns.
     const awaitsBroker = placed.removingReplicas.length === 0 && isStalled(controller.image, placed)
     if (!isOurs && isPending(placed) && !awaitsBroker) return undefined
-    const goal = present[0] === brokerId ? [brokerId, ...java] : [...java, brokerId]
+    // The target drops a node that leads, and its first replica succeeds it. A Kafka broker would reject producers.
+    const succeedsNode = isLockstepNode(controller.image, placed.leader) && placed.leader !== brokerId
+    const isFirst = present[0] === brokerId || (succeedsNode && placed.isr.includes(brokerId))
+    const goal = isFirst ? [brokerId, ...java] : [...java, brokerId]
     return goal.length === present.length && goal.every((id, index) => id === present[index]) ? undefined : goal
   }
 

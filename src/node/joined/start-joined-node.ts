@@ -9,9 +9,10 @@ import { unregisterNode } from '../../controller/joined/unregister-node.ts'
 import { ByteBudget } from '../../core/byte-budget.ts'
 import { systemClock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
+import type { ProduceForwarding } from '../../core/produce-forwarding.ts'
 import { systemRandom } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { fenceConfigs } from '../../destination/joined/fence-values.ts'
+import { fenceConfigs, isLedBehindFence } from '../../destination/joined/fence-values.ts'
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
 import { inCallingThread } from '../../log/calling-thread.ts'
@@ -209,7 +210,14 @@ async function serveClients({ settings, environment, startup }: Start, of: Clust
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
   })
   const parts = { controller, replicas, producerIds, writeGate, coordinators, responseBudget, joined }
-  const broker = makeBroker({ ...parts, forwarding: engine.forwarding, settings, environment, clock, random })
+  const forwarding: ProduceForwarding = {
+    route: topicId => engine.forwarding.route(topicId),
+    leaders: {
+      isCutOff: () => of.destination.staleReason() !== undefined,
+      isLedBehindFence: (topicId, partition) => isLedBehindFence(controller.image, topicId as Uuid, partition),
+    },
+  }
+  const broker = makeBroker({ ...parts, forwarding, settings, environment, clock, random })
   const servers = await openListeners({ settings, controller, broker, responseBudget, clock, logger }, startup)
   startup.onStop('delayed fetches', () => replicas.stopWaiting())
   startup.onStop('link engine', () => engine.stop())
