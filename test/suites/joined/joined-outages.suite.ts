@@ -17,6 +17,7 @@ import { startJoinedSite } from '../../support/degraded/joined-site.ts'
 import { assertSameRecords, type Cell, createMirror, write } from '../../support/degraded/operations.ts'
 import { LINK, NODE_IDS, type NodeId, type Site } from '../../support/degraded/site.ts'
 import { eventually } from '../../support/eventually.ts'
+import { Opened } from '../../support/opened.ts'
 import { writeProperties } from '../../support/properties-file.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { type PartitionView, partitionsAt } from '../../support/scenarios/broker-view.ts'
@@ -38,7 +39,13 @@ const admin: ClientSecurity = {
 }
 let site: Site
 
-const cellOf = (topic: string): Cell => ({ site, topic, node: site.nodes[FIRST], drained: SECOND })
+const cellOf = (topic: string): Cell => ({
+  site,
+  topic,
+  node: site.nodes[FIRST],
+  drained: SECOND,
+  opened: new Opened(),
+})
 const linkAt = (id: NodeId): MirrorLink => MirrorLink.of(site.nodes[id], LINK)
 const atBroker = <T>(send: (connection: BrokerConnection) => Promise<T>): Promise<T> =>
   withBroker(site.cluster.node(1).address, send, admin)

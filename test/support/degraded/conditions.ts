@@ -15,6 +15,8 @@ export interface Condition {
   readonly disables?: keyof Roles
   /** That node accepts connections, but never responds. */
   readonly freezes?: true
+  /** The standby of every partition leaves the ISR. */
+  readonly dropsStandbys?: true
   /** Existing mirrors must keep up, although it may block operations. */
   readonly keepsMirroring?: true
   /** Every other operation must complete. */
@@ -120,6 +122,7 @@ export const JOINED_CONDITIONS: readonly Condition[] = [
       cut(coordinator, other)
       cut(other, coordinator)
     },
+    dropsStandbys: true,
     mayBlock: ['create', 'growth', 'promote', 'cutover', 'restore', 'reverse', 'restart', 'drain'],
     blocker: unreachable('node'),
   },

@@ -1,5 +1,5 @@
 /** For the rows of produce forwarding: a mirror with Java producers at the destination that run through a round. */
-import { ok } from 'node:assert/strict'
+import { doesNotMatch, ok } from 'node:assert/strict'
 import { FORWARDING_KEY } from '../../../src/link/config/forwarding-configs.ts'
 import { eventually } from '../eventually.ts'
 import { ForwardingLoad, PARTITIONS, readNumbered } from '../forwarding/forwarding-load.ts'
@@ -33,10 +33,17 @@ function linkOf({ site, node }: Place): Promise<MirrorLink> {
   return link
 }
 
+/** A new mirror begins with the standard fence, whose DENY would fail the producers. */
+async function assertForwardingFence({ site, topic }: Place): Promise<void> {
+  const acls = await site.here.call('admin-security', { op: 'acls', filter: ['TOPIC', topic, 'LITERAL'] })
+  doesNotMatch(JSON.stringify(acls), /DENY/)
+}
+
 export async function startForwardedProducers(place: Place): Promise<void> {
   const { site, topic } = place
   await site.there.createTopic(topic, { partitions: PARTITIONS, replicationFactor: site.source.brokers.length })
   await (await linkOf(place)).mirror(topic)
+  await eventually(() => assertForwardingFence(place), { intervalMs: 500 })
   const { auth } = site.application
   const load = await ForwardingLoad.start(place.opened, {
     bootstrap: site.cluster.bootstrap,
@@ -50,9 +57,13 @@ export async function startForwardedProducers(place: Place): Promise<void> {
   await load.check()
 }
 
-/** Every producer continues without an error, and no record is lost, unless a failover may lose it with acks=1. */
-export async function assertProducersContinue(place: Place, options: { mayLoseAcksOne: boolean }): Promise<void> {
+/** The promises of docs/guarantees.md. Resolves to a note for the transcript. */
+export async function assertProducersContinue(
+  place: Place,
+  options: { readonly mayLoseAcksOne: boolean; readonly brokerMayHaveLed: boolean },
+): Promise<string> {
   const load = loads.get(place)
   ok(load, 'the producers were not started')
   await load.check(options)
+  return `the write fence has rejected ${load.rejectedRecords} records`
 }

@@ -82,13 +82,14 @@ async function start(opened: Opened): Promise<Site> {
   }
 }
 
-/** Waits until the link state is on both nodes and all brokers. */
+/** Waits until the link state is on both nodes and all brokers, and its preferred leader leads. */
 function rolesIn(here: Site['here']): Promise<Roles> {
   return eventually(async () => {
     const [state] = (await here.describe('__lockstep_state')).partitions
     const coordinator = NODE_IDS.find(id => id === state?.leader)
     const other = NODE_IDS.find(id => id !== coordinator)
-    ok(coordinator && other && state?.isr.length === 5, `__lockstep_state: ${JSON.stringify(state)}`)
+    const isSettled = state?.isr.length === 5 && state.leader === state.replicas[0]
+    ok(coordinator && other && isSettled, `__lockstep_state: ${JSON.stringify(state)}`)
     return { coordinator, other }
   })
 }

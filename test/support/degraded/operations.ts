@@ -47,8 +47,8 @@ export interface Operation {
   readonly refusal?: RegExp
   /** Throws unless the operation has completed. */
   readonly assertEffect: (cell: Cell) => Promise<void>
-  /** Run once after the effect is seen, and again on the healed site. */
-  readonly assertData?: (cell: Cell) => Promise<void>
+  /** Run once after the effect is seen, and again on the healed site. It may resolve to a note. */
+  readonly assertData?: (cell: Cell, round: { readonly brokerMayHaveLed: boolean }) => Promise<unknown>
 }
 
 const PARTITIONS = 2
@@ -181,14 +181,15 @@ export const OPERATIONS = {
   'forwarded-cutover': {
     ...FORWARDED,
     variantOf: 'cutover',
-    command: ({ topic }) => `cutover ${topic} --link ${FORWARDING_LINK} --force --timeout ${DEADLINE_SECONDS}s`,
-    assertData: cell => assertProducersContinue(cell, { mayLoseAcksOne: false }),
+    command: ({ topic }) =>
+      `cutover ${topic} --link ${FORWARDING_LINK} --force --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
+    assertData: (cell, round) => assertProducersContinue(cell, { ...round, mayLoseAcksOne: false }),
   },
   'forwarded-failover': {
     ...FORWARDED,
     variantOf: 'failover',
     command: ({ topic }) => `mirror failover ${topic} --link ${FORWARDING_LINK} --force --wait=${DEADLINE_SECONDS}`,
-    assertData: cell => assertProducersContinue(cell, { mayLoseAcksOne: true }),
+    assertData: (cell, round) => assertProducersContinue(cell, { ...round, mayLoseAcksOne: true }),
   },
   restore: {
     prepare: diverge,

@@ -88,7 +88,11 @@ class Round {
   readonly #opened: Opened
   readonly #startedMs = performance.now()
 
-  constructor(site: Site, conditions: Column, { roles, number, opened }: { roles: Roles; number: number; opened: Opened }) {
+  constructor(
+    site: Site,
+    conditions: Column,
+    { roles, number, opened }: { roles: Roles; number: number; opened: Opened },
+  ) {
     this.#site = site
     this.#conditions = conditions
     this.#roles = roles
@@ -190,7 +194,7 @@ class Round {
     if (missing === undefined) {
       ok(hasSucceeded, 'the command failed, but the operation completed')
       this.#note(run, 'completed')
-      return operation.assertData?.(run.cell)
+      return this.#checkData(run, operation)
     }
     run.outcome = 'blocked'
     this.#note(run, `not completed: ${missing}\n${reason.slice(output.length + 1)}`)
@@ -232,15 +236,25 @@ class Round {
   }
 
   /** On the healed site, a completed operation stays completed, and a blocked one completes or can be repeated. */
-  async #complete(run: Run, { command, assertEffect, assertData }: Operation): Promise<void> {
+  async #complete(run: Run, operation: Operation): Promise<void> {
+    const { command, assertEffect } = operation
     const attempt = () =>
       assertEffect(run.cell).catch(async error => {
         if (run.outcome === 'blocked' && command) await this.#command(run, command(run.cell))
         throw error
       })
     await eventually(attempt, { intervalMs: 3000 })
-    await assertData?.(run.cell)
+    await this.#checkData(run, operation)
     this.#note(run, 'complete on the healed site')
+  }
+
+  async #checkData(run: Run, { assertData }: Operation): Promise<void> {
+    // The topic of a blocked operation is still a mirror when the only node in service restarts.
+    const brokerMayHaveLed = this.#conditions.some(
+      ({ dropsStandbys, disables }) => dropsStandbys || (disables !== undefined && run.outcome === 'blocked'),
+    )
+    const note = await assertData?.(run.cell, { brokerMayHaveLed })
+    if (typeof note === 'string') this.#note(run, note)
   }
 
   /** What an operator finds when an operation does not get on. */

@@ -119,6 +119,9 @@ export class ForwardingLoad {
   readonly #running: readonly Running[]
   /** The records with acks=1 that a fault was allowed to lose, as `topic name number`. */
   readonly #lost = new Set<string>()
+  #brokerMayHaveLed = false
+  /** The records that the write fence has rejected, as of the last check. */
+  rejectedRecords = 0
 
   private constructor(options: LoadOptions, running: readonly Running[]) {
     this.#options = options
@@ -155,8 +158,10 @@ export class ForwardingLoad {
    * Waits until every producer has stored another record in every topic. Then asserts that none has seen an error,
    * that each acknowledged record is at its offset, and that the idempotent ones are stored once and in order.
    * `mayLoseAcksOne` is for faults in which Kafka itself loses such records, and covers those since the last check.
+   * `brokerMayHaveLed` allows the error of the write fence from now on, and the gaps and duplicates that follow it.
    */
-  async check({ mayLoseAcksOne = false } = {}): Promise<void> {
+  async check({ mayLoseAcksOne = false, brokerMayHaveLed = false } = {}): Promise<void> {
+    this.#brokerMayHaveLed ||= brokerMayHaveLed
     for (const topic of this.#options.topics) {
       const { acknowledged, partitions } = await this.#afterProgress(topic)
       for (const [spec, records] of acknowledged) {
@@ -165,7 +170,8 @@ export class ForwardingLoad {
         const missing = missingRecords(spec, records, partition)
         if (mayLoseAcksOne && spec.acks === '1') for (const record of missing) this.#lost.add(idOf(record))
         deepEqual(missing.filter(record => !this.#lost.has(idOf(record))).slice(0, 10), [], `lost in ${topic}`)
-        equal(firstOutOfSequence(spec, partition), undefined, `out of sequence in ${topic}`)
+        if (!this.#brokerMayHaveLed)
+          equal(firstOutOfSequence(spec, partition), undefined, `out of sequence in ${topic}`)
       }
     }
   }
@@ -198,9 +204,12 @@ export class ForwardingLoad {
   /** Throws if a producer has reported an error, or its process has ended. */
   async #acknowledged(topic: string): Promise<Acknowledged> {
     const acknowledged = new Map<ProducerSpec, NumberedRecord[]>()
+    this.rejectedRecords = 0
     for (const { plan, child } of this.#running) {
       ok(child.alive(), `the producers of ${plan.ledger} have ended:\n${child.output().slice(-3000)}`)
-      const lines = (await readFile(plan.ledger, 'utf8')).split('\n').slice(0, -1)
+      const all = (await readFile(plan.ledger, 'utf8')).split('\n').slice(0, -1)
+      const lines = this.#brokerMayHaveLed ? all.filter(line => !line.includes('RecordTooLargeException')) : all
+      this.rejectedRecords += all.length - lines.length
       deepEqual(lines.filter(line => line.includes(' failed: ')).slice(0, 10), [])
       const fields = lines.map(line => line.split(' ')).filter(([, of]) => of === topic)
       const records = fields.map(([name = '', , number, offset]) => ({
