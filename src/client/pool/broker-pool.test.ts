@@ -34,6 +34,7 @@ function destinationPool(t: TestContext, ports: readonly number[], clock: Clock 
   const pool = new BrokerPool({
     settings,
     remote: 'destination',
+    failsFast: true,
     clock,
     random: () => 0.5,
     logger: silentLogger,

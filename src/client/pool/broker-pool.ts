@@ -1,4 +1,4 @@
-/** The connections to one cluster. Finds a broker that responds, and keeps one shared connection per broker. */
+/** The connections to one cluster: opens them, and finds a broker that responds. */
 
 import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -22,12 +22,16 @@ import { BrokerGates } from './broker-gates.ts'
 import { ConnectTimeouts } from './connect-timeouts.ts'
 import { IdleConnections } from './idle-connections.ts'
 import type { ObservedRequest } from './observed-request.ts'
+import { Reachability } from './reachability.ts'
 import { type ConnectionPurpose, ReconnectBackoff } from './reconnect-backoff.ts'
+import { SharedConnections } from './shared-connections.ts'
 
 export interface BrokerPoolOptions extends NameServices {
   readonly settings: ClientSettings
   /** What errors call the cluster. Default: source. */
   readonly remote?: 'source' | 'destination'
+  /** For requests that operators wait for: a silent broker gets only a brief wait, and errors name the broker. */
+  readonly failsFast?: boolean
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
@@ -47,8 +51,6 @@ export interface BrokerPoolOptions extends NameServices {
 
 /** How many known brokers to try before the bootstrap servers. Each unresponsive one costs a connect timeout. */
 const KNOWN_BROKERS_TRIED = 2
-/** How long a caller waits for a destination broker whose last connection timed out. Operators wait for the error. */
-const SILENT_BROKER_WAIT_MS = 1500
 
 /**
  * A broker handles one request of a connection at a time. Requests that it forwards to the controller therefore have
@@ -63,17 +65,12 @@ export class BrokerPool {
   readonly owner: 'link' | 'node'
   readonly #options: BrokerPoolOptions
   readonly #closing = new AbortController()
-  readonly #shared: Record<Lane, Map<string, Promise<BrokerConnection>>> = { broker: new Map(), controller: new Map() }
-  /** The entries of `#shared` that are no longer connecting. */
-  readonly #established = new WeakSet<Promise<BrokerConnection>>()
+  readonly #shared = { broker: new SharedConnections(), controller: new SharedConnections() }
   /** All open connections, shared or dedicated. */
   readonly #open = new Set<BrokerConnection>()
   /** Addresses that have responded before. A later failure there is an outage, not a wrong advertised listener. */
   readonly #reached = new Set<string>()
-  /** Brokers to which the last attempt to connect failed, by address. */
-  readonly #unreached = new Map<string, SourceError>()
-  /** Those of them to which the pool itself is connecting. */
-  readonly #retrying = new Set<string>()
+  readonly #reachability: Reachability
   readonly #security: SourceSecurity
   readonly #timeouts: ConnectTimeouts
   readonly #idle: IdleConnections
@@ -90,6 +87,7 @@ export class BrokerPool {
     this.#timeouts = new ConnectTimeouts({ initialMs, maxMs, random })
     this.#idle = new IdleConnections({ clock, idleMsMax })
     this.#gates = options.gates ?? new BrokerGates(clock)
+    this.#reachability = new Reachability(options, this.signal)
     this.#backoff = new ReconnectBackoff(options)
     this.#security = new SourceSecurity(settings.security, {
       secrets,
@@ -122,42 +120,21 @@ export class BrokerPool {
     if (brokers.length === 0) return
     this.#brokers = new Map(brokers.map(broker => [broker.id, broker]))
     const valid = new Set(brokers.map(addressOf))
-    for (const address of this.#unreached.keys()) if (!valid.has(address)) this.#unreached.delete(address)
-    for (const shared of Object.values(this.#shared))
-      for (const [address, connection] of shared) {
-        if (valid.has(address)) continue
-        shared.delete(address)
-        connection.then(found => found.close()).catch(() => {})
-      }
+    this.#reachability.retain(valid)
+    for (const shared of Object.values(this.#shared)) shared.retain(valid)
   }
 
   /** A new connection to a bootstrap server, tried in random order; the caller closes it. */
   async connectToBootstrap(signal?: AbortSignal): Promise<BrokerConnection> {
-    const failures: SourceError[] = []
-    for (const server of this.#shuffled(this.#options.settings.bootstrapServers)) {
-      try {
-        return await this.connectToServer(server, signal)
-      } catch (error) {
-        signal?.throwIfAborted()
-        failures.push(sourceErrorOf(error))
-      }
-    }
-    if (failures.length === 0) throw new SourceError('dns', 'bootstrap.servers is empty')
-    throw mostInformative(failures)
+    const servers = this.#shuffled(this.#options.settings.bootstrapServers)
+    if (servers.length === 0) throw new SourceError('dns', 'bootstrap.servers is empty')
+    return await firstToConnect(servers, server => this.connectToServer(server, signal), signal)
   }
 
   /** A new connection to this entry of `bootstrap.servers`; the caller closes it. */
   async connectToServer(server: string, signal?: AbortSignal): Promise<BrokerConnection> {
-    const failures: SourceError[] = []
-    for (const place of await placesOf(server, this.#options.settings.bootstrapLookup, this.#options)) {
-      try {
-        return await this.#connect(place, 'request', signal)
-      } catch (error) {
-        signal?.throwIfAborted()
-        failures.push(sourceErrorOf(error))
-      }
-    }
-    throw mostInformative(failures)
+    const places = await placesOf(server, this.#options.settings.bootstrapLookup, this.#options)
+    return await firstToConnect(places, place => this.#connect(place, 'request', signal), signal)
   }
 
   /** A new connection to a broker; the caller closes it. */
@@ -167,39 +144,9 @@ export class BrokerPool {
     purpose: ConnectionPurpose = 'request',
   ): Promise<BrokerConnection> {
     const broker = this.#knownBroker(brokerId)
-    const address = addressOf(broker)
-    const last = this.#unreached.get(address)
-    const wasSilent = last?.failure === 'timeout' || last?.failure === 'advertised-listener'
-    if (this.remote === 'source' || !wasSilent) return await this.#connectToBroker(broker, purpose, signal)
-    // Only one attempt has the whole connect timeout, in case the broker is merely slow.
-    if (!this.#retrying.has(address)) {
-      this.#retrying.add(address)
-      this.#connectToBroker(broker, purpose, this.signal)
-        .then(connection => connection.close())
-        .catch(() => {})
-        .finally(() => this.#retrying.delete(address))
-    }
-    const brief = new AbortController()
-    const timer = this.#options.clock.after(SILENT_BROKER_WAIT_MS, () => brief.abort(last))
-    const stop = signal ? AbortSignal.any([signal, brief.signal]) : brief.signal
-    return await this.#connectToBroker(broker, purpose, stop).finally(() => timer.cancel())
-  }
-
-  async #connectToBroker(
-    broker: SourceBroker,
-    purpose: ConnectionPurpose,
-    signal: AbortSignal | undefined,
-  ): Promise<BrokerConnection> {
-    try {
-      const connection = await this.#connect(broker, purpose, signal)
-      this.#unreached.delete(addressOf(broker))
-      return connection
-    } catch (error) {
-      signal?.throwIfAborted()
-      const failure = this.#connectError(broker, sourceErrorOf(error))
-      this.#unreached.set(addressOf(broker), failure)
-      throw failure
-    }
+    const open = (stop: AbortSignal | undefined) =>
+      this.#connect(broker, purpose, stop).catch(error => Promise.reject(this.#connectError(broker, error)))
+    return await this.#reachability.connect(addressOf(broker), open, signal)
   }
 
   /**
@@ -231,7 +178,7 @@ export class BrokerPool {
 
   /** Brokers that the source advertises and to which the last attempt to connect failed. */
   get unreached(): readonly SourceBroker[] {
-    return this.brokers.filter(broker => this.#unreached.has(addressOf(broker)))
+    return this.brokers.filter(broker => this.#reachability.isUnreached(addressOf(broker)))
   }
 
   isBootstrap(address: string): boolean {
@@ -246,27 +193,8 @@ export class BrokerPool {
   /** The shared connection for requests to a broker. Opens it if needed. */
   async sharedTo(brokerId: number, signal?: AbortSignal, lane: Lane = 'broker'): Promise<BrokerConnection> {
     const address = addressOf(this.#knownBroker(brokerId))
-    const shared = this.#shared[lane]
-    const known = shared.get(address)
-    if (known) {
-      const connection = await abortable(known, signal)
-      const { renewal } = connection
-      if (!renewal || (await abortable(isRenewed(renewal), signal))) return connection
-      if (shared.get(address) === known) shared.delete(address)
-      return await this.sharedTo(brokerId, signal, lane)
-    }
-    const opening = this.connectTo(brokerId, this.signal)
-    shared.set(address, opening)
-    const forget = () => {
-      if (shared.get(address) === opening) shared.delete(address)
-    }
-    opening
-      .then(connection => {
-        this.#established.add(opening)
-        return connection.closed
-      })
-      .then(forget, forget)
-    return await abortable(opening, signal)
+    const connection = await this.#shared[lane].to(address, () => this.connectTo(brokerId, this.signal), signal)
+    return connection ?? (await this.sharedTo(brokerId, signal, lane))
   }
 
   /**
@@ -328,15 +256,15 @@ export class BrokerPool {
   async close(): Promise<void> {
     this.#closing.abort(new SourceError('retriable', `the connection to the ${this.remote} is closed`))
     for (const connection of this.#open) connection.close()
-    await Promise.allSettled(Object.values(this.#shared).flatMap(shared => [...shared.values()]))
+    await Promise.all(Object.values(this.#shared).map(shared => shared.settled()))
   }
 
   /** A broker that could not be reached comes last, even while another caller is connecting to it again. */
   #byPreference(lane: Lane): SourceBroker[] {
     const rank = (address: string): number => {
-      const shared = this.#shared[lane].get(address)
-      if (shared && this.#established.has(shared)) return 0
-      if (this.#unreached.has(address)) return 3
+      const shared = this.#shared[lane].state(address)
+      if (shared === 'established') return 0
+      if (this.#reachability.isUnreached(address)) return 3
       return shared ? 1 : 2
     }
     return this.#shuffled(this.brokers).sort((a, b) => rank(addressOf(a)) - rank(addressOf(b)))
@@ -468,13 +396,14 @@ export class BrokerPool {
     )
   }
 
-  #connectError(broker: SourceBroker, error: SourceError): SourceError {
+  #connectError(broker: SourceBroker, cause: unknown): SourceError {
+    const error = sourceErrorOf(cause)
     const address = `${broker.host}:${broker.port}`
     const suspicious = error.failure === 'dns' || error.failure === 'timeout'
     if (!suspicious || this.#reached.has(address) || this.isBootstrap(address)) {
       // The status of a mirror shows errors of both clusters, and an address does not say which one is meant.
-      if (this.remote === 'source' || !(suspicious || error.failure === 'tcp')) return error
-      const message = `destination broker ${broker.id} cannot be reached: ${error.message}`
+      if (!this.#options.failsFast || !(suspicious || error.failure === 'tcp')) return error
+      const message = `${this.remote} broker ${broker.id} cannot be reached: ${error.message}`
       return new SourceError(error.failure, message, { cause: error })
     }
     const what = `the ${this.remote} advertises broker ${broker.id} at ${address}, which cannot be reached from here`
@@ -491,15 +420,17 @@ export class BrokerPool {
 
 const addressOf = (broker: SourceBroker): string => `${broker.id}@${broker.host}:${broker.port}`
 
-/** False if the broker rejected the re-authentication for a reason that a new connection avoids. */
-async function isRenewed(renewal: Promise<void>): Promise<boolean> {
-  try {
-    await renewal
-    return true
-  } catch (error) {
-    if (isRetriable(error)) return false
-    throw sourceErrorOf(error)
+async function firstToConnect<T, C>(all: readonly T[], open: (one: T) => Promise<C>, signal?: AbortSignal): Promise<C> {
+  const failures: SourceError[] = []
+  for (const one of all) {
+    try {
+      return await open(one)
+    } catch (error) {
+      signal?.throwIfAborted()
+      failures.push(sourceErrorOf(error))
+    }
   }
+  throw mostInformative(failures)
 }
 
 /** At `max.connections.per.ip`, Kafka closes a new connection at once, which also breaks a TLS handshake or tunnel. */

@@ -24,8 +24,9 @@ export async function connectToDestination(
 ): Promise<{ client: KafkaClient; clusterId: string }> {
   // As in Kafka, these two lists apply to every client of the process. The others restrict only links.
   const access = { allowedUrls: linkAccess.allowedUrls, allowedAssertionFiles: linkAccess.allowedAssertionFiles }
+  const options = { ...environment, access, remote: 'destination', failsFast: true } as const
   const open = (clusterId?: string): KafkaClient =>
-    new KafkaClient({ ...environment, access, remote: 'destination', settings: { ...destination, clusterId } })
+    new KafkaClient({ ...options, settings: { ...destination, clusterId } })
   const first = open()
   const { clusterId, brokers, topics } = await loadCredentials(first)
     .then(() => first.pool.metadata([stateTopicName]))
