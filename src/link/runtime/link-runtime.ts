@@ -15,7 +15,7 @@ import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
-import { differsOnlyInSchemas, type LinkRecord } from '../state/records/link-record.ts'
+import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { SyncWrites } from '../state/sync-writes.ts'
@@ -189,7 +189,7 @@ export class LinkRuntime {
 
   /** Connects, or reconnects if the connection settings changed. Mirrors resume at their log end offsets. */
   async #connect(link: LinkRecord): Promise<void> {
-    const isChanged = link !== this.#link && !differsOnlyInSchemas(link, this.#link)
+    const isChanged = link !== this.#link && !differsOnlyInProgress(link, this.#link)
     this.#link = link
     if (isChanged) {
       this.#configs = new LinkConfigs(link.configs)

@@ -1,7 +1,6 @@
 /** Builds the periodic tasks of one link for one connection to its source. */
 
 import type { Uuid } from '../../core/uuid.ts'
-import type { TaskError } from '../api/statuses.ts'
 import { type TaskName, taskRows } from '../api/task-rows.ts'
 import { parseAclFilters } from '../config/acl-filters.ts'
 import { partitionSyncPeriodMs } from '../config/connection-settings.ts'
@@ -24,7 +23,7 @@ import type { EngineParts } from '../tasks/engine-parts.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { upkeepPeriodMs } from '../tasks/groups/group-offsets-upkeep.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
-import { mergedRounds, type Round } from '../tasks/merged-rounds.ts'
+import { concurrently, inSequence, mergedRounds, type Round } from '../tasks/merged-rounds.ts'
 import { checkPeer, peerCheckPeriodMs } from '../tasks/peer-check.ts'
 import type { MirrorCheck } from '../tasks/promotion/mirror-check.ts'
 import { promoteReady } from '../tasks/promotion/promotion.ts'
@@ -93,9 +92,11 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
   const isPromoting = () => parts.desired.mirrorsOf(link.linkId).some(isPromoted)
   // Without filters there is nothing to sync. The periodic task reports that, and a promote does not wait for it.
   const selectsGroups = () => syncsGroups() && link.configs.must('consumer.offset.group.filters') !== ''
-  const finalGroups: Round = async (mirrors, signal) =>
-    selectsGroups() ? [...(await groupOffsets(mirrors, signal)), ...(await shareOffsets(mirrors, signal))] : []
+  const allGroups = concurrently(groupOffsets, shareOffsets)
+  const finalGroups: Round = async (mirrors, signal) => (selectsGroups() ? await allGroups(mirrors, signal) : [])
   const finalSchemas: Round = (mirrors, signal) => link.schemas.finalSync(mirrors, signal)
+  // The offsets of a new partition can be synced only once the mirror has that partition.
+  const finalSync = inSequence(finalSchemas, concurrently(inSequence(partitions, finalGroups), topicConfigs))
   const tasks: Record<TaskName, Omit<SyncTaskOptions, 'name' | 'clock' | 'logger'>> = {
     PartitionSync: { periodMs: () => partitionSyncPeriodMs(link.configs), work: overFollowed(partitions) },
     TopicConfigsSync: {
@@ -146,7 +147,7 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
     StrandedRecords: { periodMs: () => link.stranded.periodMs, work: strandedRound(link) },
     Promotion: {
       periodMs: () => promotionPeriodMs[isPromoting() ? 'pending' : 'idle'],
-      work: promotionRound(parts, link, [finalSchemas, partitions, topicConfigs, finalGroups]),
+      work: promotionRound(parts, link, finalSync),
     },
   }
   return Object.entries(tasks).map(([name, { work, ...options }]) => {
@@ -308,13 +309,10 @@ function watchdogRound({ destination }: EngineParts, link: TaskedLink): SyncTask
 const notSupportedHere = 'INVALID_REQUEST_ERROR'
 
 /** The errors of a promote are reported on its mirror, so the task returns none. */
-function promotionRound(parts: EngineParts, link: TaskedLink, syncs: readonly Round[]): SyncTaskOptions['work'] {
+function promotionRound(parts: EngineParts, link: TaskedLink, sync: Round): SyncTaskOptions['work'] {
   return async signal => {
-    const finalSyncs = async (records: readonly MirrorRecord[]) => {
-      const errors: TaskError[] = []
-      for (const sync of syncs) errors.push(...(await sync(records, signal)))
-      return errors.filter(({ code }) => code !== notSupportedHere)
-    }
+    const finalSyncs = async (records: readonly MirrorRecord[]) =>
+      (await sync(records, signal)).filter(({ code }) => code !== notSupportedHere)
     const confirms = (checks: readonly MirrorCheck[]) => confirmsReversals(link.status, checks)
     await promoteReady({ ...parts, link, finalSyncs, confirms, signal })
     return []

@@ -1,9 +1,19 @@
-/** Serializes the rounds of one sync, and merges the requests of several tasks. */
+/** Combines rounds: those of one sync that several tasks request, and those of different syncs. */
+import { mapAll } from '../../core/bounded-work.ts'
 import type { TaskError } from '../api/statuses.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
 /** One round of a task over mirrors of one link. */
 export type Round = (mirrors: readonly MirrorRecord[], signal: AbortSignal) => Promise<readonly TaskError[]>
+
+export const inSequence =
+  (first: Round, second: Round): Round =>
+  async (mirrors, signal) => [...(await first(mirrors, signal)), ...(await second(mirrors, signal))]
+
+export const concurrently =
+  (...rounds: readonly Round[]): Round =>
+  async (mirrors, signal) =>
+    (await mapAll(rounds, round => round(mirrors, signal))).flat()
 
 /**
  * Rounds must not overlap, or the one that read the source first could write its older value last. All callers that

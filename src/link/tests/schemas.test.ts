@@ -156,6 +156,7 @@ test('a cutover is not ready without the schemas, and rolls back if a registry d
   deepEqual(states(fixture), ['UNKNOWN', 'UNKNOWN', 'UNKNOWN'])
   fixture.registries.outages.clear()
   await cutovers.begin('west', request)
+  await fixture.settle()
   fixture.registries.outages.set('source', 'refuses')
   await run(fixture, 7)
   match(cutovers.describe('west').rollbackReason ?? '', /timed out in PROMOTING.*source registry is down/)

@@ -26,8 +26,8 @@ export interface CutoverLink {
   readonly mirrors: readonly MirrorRecord[]
   /** Absent unless the link forwards Produce requests. */
   readonly forwarding?: CutoverForwarding | undefined
-  /** Promotes those that are not stopped, together. */
-  promote(options: { validateOnly: boolean; isPoll?: boolean }): Promise<AlterMirrorRow[]>
+  /** The dry run of a promote of those that are not stopped. */
+  previewPromote(options: { isPoll: boolean }): Promise<AlterMirrorRow[]>
 }
 
 export interface CutoverForwarding {
@@ -40,6 +40,8 @@ export interface CutoverForwarding {
 /** What only the steps of a running cutover use. */
 export interface DrivenLink extends CutoverLink {
   readonly creations: AclCreations
+  /** Requests the promote of the mirrors that are not stopped, together. */
+  promote(): Promise<void>
   /** Runs the partition sync now. */
   syncPartitions(): void
   /** Warnings that name the source topics which match the selection but are not cut over. Never rejects. */

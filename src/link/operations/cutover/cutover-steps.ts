@@ -111,11 +111,9 @@ function assertMirroring(link: CutoverLink, cutover: CutoverRecord): void {
 }
 
 /** The promote runs the final offset and config syncs. */
-async function promote(link: CutoverLink, cutover: CutoverRecord, drain: Drain): Promise<string | undefined> {
-  const rows = link.mirrors.every(hasBegunToStop) ? [] : await link.promote({ validateOnly: false })
+async function promote(link: DrivenLink, cutover: CutoverRecord, drain: Drain): Promise<string | undefined> {
+  if (!link.mirrors.every(hasBegunToStop)) await link.promote()
   if (mayRollBack(link, cutover)) await drain.recheck(link, cutover)
-  const refusal = rows.find(row => row.errorMessage)?.errorMessage
-  if (refusal) throw new Error(refusal)
   const pending = link.mirrors.filter(({ state }) => state !== 'STOPPED').length
   if (pending === 0) return undefined
   const [blocker] = schemaBlockers(link)

@@ -34,7 +34,7 @@ import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
 import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
-import { withdrawPromotes } from '../mirrors/promote-mirror.ts'
+import { promoteUnchecked, withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import {
   leftBehindWarnings,
   pollTopics,
@@ -71,6 +71,7 @@ type Context = Pick<
   | 'clock'
   | 'logger'
   | 'runtime'
+  | 'reconcile'
   | 'nodes'
   | 'forwarding'
 >
@@ -313,8 +314,9 @@ export class Cutovers implements CutoversApi {
     const step = (signal: AbortSignal): Promise<StepResult> => {
       const syncPartitions = () => this.#context.runtime(linkId)?.task('PartitionSync')?.start()
       const leftBehind = () => this.#leftBehind(record, cutover)
-      const link = { ...this.#open(record, topics, signal), creations: run.creations, syncPartitions, leftBehind }
-      return runStep(link, cutover, run)
+      const promote = () => promoteUnchecked(this.#context, linkId, { topics, signal })
+      const link = this.#open(record, topics, signal)
+      return runStep({ ...link, creations: run.creations, promote, syncPartitions, leftBehind }, cutover, run)
     }
     try {
       return await (isReversible() ? this.#interruptible(linkId, cutover, step) : step(this.#term.signal))
@@ -390,8 +392,8 @@ export class Cutovers implements CutoversApi {
       schemas: runtime.schemas,
       signal,
       forwarding: forwardsProduce(runtime.configs.overrides) ? forwarding : undefined,
-      promote: ({ validateOnly, isPoll = false }) => {
-        const options = { selection, validateOnly, isPoll, together: !validateOnly, signal }
+      previewPromote: ({ isPoll }) => {
+        const options = { selection, validateOnly: true, isPoll }
         return this.#engine.alterMirrors(name, 'promote', options)
       },
     }

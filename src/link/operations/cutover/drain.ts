@@ -4,7 +4,7 @@
  * Forwarded writes are held meanwhile, so they do not count against the quiet period.
  */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
@@ -40,7 +40,28 @@ export class Drain {
 
   /** Returns what the promote still waits for. */
   async poll(link: DrivenLink, cutover: CutoverRecord): Promise<string | undefined> {
-    if (this.#ends === undefined) await link.forwarding?.drain()
+    const isFirst = this.#ends === undefined
+    if (isFirst) await link.forwarding?.drain()
+    let observed = await this.#observe(link, cutover)
+    if (!this.#isVerified) {
+      // Later polls do not compare in advance, or they would read every last batch again while a blocker lasts.
+      const hasEqualTails = isFirst && tailsEqualAt(link, observed.ends)
+      const blocker = await promoteBlocker(link, observed.ends)
+      if (blocker) return blocker
+      if (!(await hasEqualTails)) await verifyTails(link)
+      this.#isVerified = true
+      // The decision needs an observation that is newer than the verification.
+      observed = await this.#observe(link, cutover)
+      if (!this.#isVerified) return this.#change.reason
+    }
+    const { forwarding } = link
+    if (forwarding && !this.#hasDirectClients && forwarding.writtenDirectly(cutover.quietPeriodMs) === undefined)
+      return undefined
+    return observed.sinceMs - this.#change.atMs < cutover.quietPeriodMs ? this.#change.reason : undefined
+  }
+
+  /** `sinceMs` is the monotonic time at which the observation began. */
+  async #observe(link: DrivenLink, cutover: CutoverRecord): Promise<{ ends: EndOffsets; sinceMs: number }> {
     const nowMs = link.clock.monotonicMs()
     this.#firstPollMs ??= nowMs
     const [ends] = await Promise.all([
@@ -55,18 +76,7 @@ export class Drain {
       this.#blockedEnds ??= ends
       await detectBypass(link, this.#blockedEnds, ends)
     }
-    if (!this.#isVerified) {
-      const blocker = await promoteBlocker(link, ends)
-      if (blocker) return blocker
-      await verifyTails(link)
-      this.#isVerified = true
-      // The decision needs an observation that is newer than the verification.
-      return this.#change.reason
-    }
-    const { forwarding } = link
-    if (forwarding && !this.#hasDirectClients && forwarding.writtenDirectly(cutover.quietPeriodMs) === undefined)
-      return undefined
-    return nowMs - this.#change.atMs < cutover.quietPeriodMs ? this.#change.reason : undefined
+    return { ends, sinceMs: nowMs }
   }
 
   /** Rejects if the source has changed so that a waiting promote cannot complete safely. */
@@ -163,9 +173,7 @@ async function detectBypass(
 async function promoteBlocker(link: CutoverLink, ends: EndOffsets): Promise<string | undefined> {
   const [schemas] = schemaBlockers(link)
   if (schemas) return schemas.message
-  const rows = new Map(
-    (await link.promote({ validateOnly: true, isPoll: true })).map(row => [row.mirrorTopicName, row]),
-  )
+  const rows = new Map((await link.previewPromote({ isPoll: true })).map(row => [row.mirrorTopicName, row]))
   for (const { mirrorTopic, sourceTopic } of link.mirrors) {
     const row = rows.get(mirrorTopic)
     if (row?.errorMessage) return row.errorMessage
@@ -179,6 +187,24 @@ async function promoteBlocker(link: CutoverLink, ends: EndOffsets): Promise<stri
     }
   }
   return undefined
+}
+
+/** True if the mirrors already end at `ends`, with the source's last batches. Never rejects. */
+async function tailsEqualAt(link: CutoverLink, ends: EndOffsets): Promise<boolean> {
+  try {
+    const reached = await mapAll(link.mirrors, ({ sourceTopic, topicId }) =>
+      mapAll(ends.get(sourceTopic) ?? [], async (end, partition) => {
+        const log = await link.destination.openNodeLog(topicId, partition)
+        return log.state().logEndOffset === end
+      }),
+    )
+    if (reached.flat().includes(false)) return false
+    await verifyTails(link)
+    return true
+  } catch {
+    // The caller compares again, and reports the error unless a blocker explains it.
+    return false
+  }
 }
 
 async function verifyTails({ mirrors, source, destination, signal }: CutoverLink): Promise<void> {

@@ -77,6 +77,8 @@ test('a recent direct write or commit keeps the quiet period, and a rollback rel
     await engine.cutovers.begin('west', blocking)
     let offset = 0
     const commit = () => client === 'group' && commitAtSource(fixture, 'billing', { 'orders/0': ++offset })
+    // The first commit falls between the drain's two observations.
+    fixture.source.afterListOffsets = commit
     await fixture.settle()
     await run(3, commit)
     deepEqual([view().state, isHeld()], ['DRAINING', true], client)

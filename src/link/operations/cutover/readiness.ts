@@ -62,7 +62,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
     return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
   }
-  const preview = link.promote({ validateOnly: true })
+  const preview = link.previewPromote({ isPoll: false })
   const acls = link.source.describeAcls(link.signal)
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   const autoCreates = link.configs.must('auto.create.mirror.topics.enable')

@@ -213,13 +213,14 @@ for (const [step, silence] of [
     equal(fixture.engine.describeMirror('west', 'orders').status, 'ACTIVE')
   })
 
-test('a promote request that the source delays past the rollback is not accepted', async () => {
+test('a promote whose check the source delays past the rollback stops nothing', async () => {
   const fixture = await mirroring()
   const response = Promise.withResolvers<void>()
   const alterMirrors = fixture.engine.alterMirrors.bind(fixture.engine)
-  fixture.engine.alterMirrors = (link, action, options) => {
-    if (!options.validateOnly) fixture.source.silence = response.promise
-    return alterMirrors(link, action, options)
+  fixture.engine.alterMirrors = async (link, action, options) => {
+    const rows = await alterMirrors(link, action, options)
+    if (isDenied(fixture)) fixture.source.silence = response.promise
+    return rows
   }
   await begin(fixture, { ...quick, timeoutMs: 3000 })
   await run(fixture, 3.25)

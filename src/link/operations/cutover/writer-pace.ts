@@ -86,7 +86,7 @@ export class WriterPace {
 
 /** Includes the topics that could not be checked. */
 async function recentlyWritten(link: CutoverLink): Promise<Set<string>> {
-  const rows = await link.promote({ validateOnly: true, isPoll: true })
+  const rows = await link.previewPromote({ isPoll: true })
   const idle = new Set(
     rows
       .filter(row => row.errorCode === null && row.sourceLastWriteAgeMs === undefined)

@@ -37,9 +37,7 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly action: MirrorAction
   readonly selection: MirrorSelection
   readonly validateOnly: boolean
-  /** If the signal aborts before a promote is accepted, the promote is rejected. */
-  readonly signal?: AbortSignal
-  /** A cutover repeats this dry run while it waits, so it must not wait for a round of schema sync. */
+  /** A cutover repeats this dry run while it waits, so it must be quick. It waits for no round of schema sync. */
   readonly isPoll?: boolean
 }
 
@@ -66,6 +64,8 @@ export async function alterMirrors(
   const omitted = work.findOmitted?.(context, link, topics)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
   const report = await work.prepare?.(context, link, { ...request, topics })
+  // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
+  const early = request.isPoll ? work.ofAll?.(context, link.linkId, topics) : undefined
   const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
     const id = { linkId: link.linkId, mirrorTopic }
     const result = await outcome(context, id, plan)
@@ -74,7 +74,7 @@ export async function alterMirrors(
     return (await omitted)?.(reported) ?? reported
   })
   const accepted = rows.filter(({ errorCode }) => errorCode === null).map(({ mirrorTopicName }) => mirrorTopicName)
-  const reportOfAll = await work.ofAll?.(context, link.linkId, accepted)
+  const reportOfAll = await (early ?? work.ofAll?.(context, link.linkId, accepted))
   const warnings = await leftBehind
   return rows.map(row => {
     if (row.errorCode !== null) return row

@@ -1,9 +1,11 @@
 /** Promote: the mirror becomes writable once it holds everything that its source has. */
 
+import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
-import type { Phases } from '../../../core/phases.ts'
+import { type Phase, Phases } from '../../../core/phases.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
+import { NotLinkCoordinator } from '../../ports/index.ts'
 import {
   assertTransition,
   type OperationContext,
@@ -19,7 +21,7 @@ import { RECENT_MS } from '../../tasks/topics/source-activity.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
-import type { JoinUnit } from './join-unit.ts'
+import { type JoinUnit, unitJoiner } from './join-unit.ts'
 
 type Context = Pick<
   OperationContext,
@@ -45,27 +47,52 @@ const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records
 export async function promoteMirror(
   context: Context,
   id: MirrorId,
-  { phases, joinUnit, signal }: { readonly phases: Phases; readonly joinUnit: JoinUnit; readonly signal?: AbortSignal },
+  { phases, joinUnit }: { readonly phases: Phases; readonly joinUnit: JoinUnit },
 ): Promise<ActionResult> {
   return await phases.run(async phase => {
     // The check runs outside the mirror's queue, so that a failover never waits for an unresponsive source.
     const check = await assertPromotable(context, id)
     await phase.barrier()
-    const togetherOf = await joinUnit()
-    const event = { event: 'promote', reason: 'promote requested' } as const
-    await context.operations.run(mirrorQueue(id), () => {
-      // A cutover that has stopped waiting for this request may have lifted its write block.
-      signal?.throwIfAborted()
-      return context.changes.transition(check.record, event, (next, before) => ({
-        ...next,
-        together: togetherOf(before),
-      }))
-    })
-    await phase.barrier()
-    await context.reconcile()
-    context.runtime(id.linkId)?.task('Promotion')?.start()
+    await accept(context, check.record, { phase, joinUnit })
     return resultOf(check)
   })
+}
+
+/**
+ * Accepts the promote of these mirrors as one unit, without a request to the source. It is for a cutover, which has
+ * just run the dry run and withdraws a promote that cannot complete. The Promotion task checks the source in any case.
+ */
+export async function promoteUnchecked(
+  context: Context,
+  linkId: Uuid,
+  { topics, signal }: { readonly topics: readonly string[]; readonly signal: AbortSignal },
+): Promise<void> {
+  const stale = context.destination.staleReason?.()
+  if (stale !== undefined) throw new NotLinkCoordinator(stale)
+  const records = topics
+    .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+    .filter(({ state }) => state !== 'STOPPED')
+  const names = records.map(({ mirrorTopic }) => mirrorTopic)
+  const joinUnit = unitJoiner(context, linkId, names)
+  const phases = new Phases(context.clock)
+  await mapAll(records, record => phases.run(phase => accept(context, record, { phase, joinUnit, signal })))
+}
+
+async function accept(
+  context: Context,
+  id: MirrorId,
+  { phase, joinUnit, signal }: { readonly phase: Phase; readonly joinUnit: JoinUnit; readonly signal?: AbortSignal },
+): Promise<void> {
+  const togetherOf = await joinUnit()
+  const event = { event: 'promote', reason: 'promote requested' } as const
+  await context.operations.run(mirrorQueue(id), () => {
+    // A cutover that has stopped waiting for this request may have lifted its write block.
+    signal?.throwIfAborted()
+    return context.changes.transition(id, event, (next, before) => ({ ...next, together: togetherOf(before) }))
+  })
+  await phase.barrier()
+  await context.reconcile()
+  context.runtime(id.linkId)?.task('Promotion')?.start()
 }
 
 /** Makes the mirrors whose promote is not decided ACTIVE again, in one write. It is ordered against the decision. */

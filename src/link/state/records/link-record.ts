@@ -88,7 +88,15 @@ export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
   }
 }
 
-/** Schema sync rewrites the record regularly. That is no reason to run the link's other tasks. */
-export function differsOnlyInSchemas({ schemas, ...one }: LinkRecord, { schemas: _, ...other }: LinkRecord): boolean {
-  return schemas !== undefined && encodeLinkRecord(one).equals(encodeLinkRecord(other))
+/**
+ * True for a change that is no reason to run the link's tasks. Schema sync rewrites the record regularly. A cutover
+ * does so at each step while producers wait, and its requests would queue behind those of the tasks.
+ */
+export function differsOnlyInProgress({ schemas, ...now }: LinkRecord, { schemas: _, ...before }: LinkRecord): boolean {
+  const isStep = isSwitching(now.cutover) && now.cutover?.startTimeMs === before.cutover?.startTimeMs
+  const compared = isStep && before.cutover ? { ...now, cutover: before.cutover } : now
+  return (isStep || schemas !== undefined) && encodeLinkRecord(compared).equals(encodeLinkRecord(before))
 }
+
+const isSwitching = (cutover: CutoverRecord | undefined): boolean =>
+  cutover?.state === 'BLOCKING' || cutover?.state === 'DRAINING' || cutover?.state === 'PROMOTING'
