@@ -5,6 +5,7 @@ import { sleep } from '../../core/clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { buildResetMarker } from '../../protocol/batches/reset-marker.ts'
 import { MirrorWriter } from '../../replica/mirror-writer.ts'
 import { ForwardingFixture } from '../fakes/forwarding-fixture.ts'
 import { NOW, produce } from '../fakes/requests.ts'
@@ -68,6 +69,75 @@ test('no batch overtakes a failed first batch, at the source or in the promoted 
     await fixture.run()
     deepEqual(seen, ['NOT_ENOUGH_REPLICAS', 0, 1])
   }
+})
+
+/** The mirror has the producer's batch 0. */
+async function withKnownProducer() {
+  const fixture = await ForwardingFixture.start()
+  const connection = fixture.connect()
+  const send = async (...sequences: number[]) => {
+    const seen = responses(...sequences.map(sequence => connection({ orders: sequenced(sequence) })))
+    await fixture.run()
+    return seen
+  }
+  deepEqual(await send(0), [0])
+  return { fixture, send }
+}
+
+// On OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would resend batch 1 in a new epoch, and the source would store it twice.
+test('a batch behind a failed one gets a retriable error, not OUT_OF_ORDER_SEQUENCE_NUMBER', async () => {
+  const { fixture, send } = await withKnownProducer()
+  fixture.onWire = direction => (direction === 'response' ? Promise.reject(new Error('reset')) : undefined)
+  deepEqual(await send(1, 2), ['REQUEST_TIMED_OUT', 'REQUEST_TIMED_OUT'])
+  fixture.onWire = () => {}
+  deepEqual([await send(3), await send(1, 2, 3)], [['NOT_ENOUGH_REPLICAS'], [1, 2, 3]])
+  deepEqual(await idsAt(fixture), [0, 1, 2, 3])
+})
+
+test('the same holds for a batch that was in flight when the one before it failed', async () => {
+  const { fixture, send } = await withKnownProducer()
+  const leaders = [2, 1]
+  fixture.onWire = direction => {
+    if (direction === 'request') fixture.leader = leaders.shift() ?? 1
+  }
+  deepEqual(await send(1, 2), ['REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS'])
+  deepEqual(await send(1, 2), [1, 2])
+})
+
+test('the same holds in the promoted topic', async () => {
+  const { fixture, send } = await withKnownProducer()
+  fixture.become('unavailable')
+  deepEqual(await send(1), ['NOT_ENOUGH_REPLICAS'])
+  await new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas).adoptProducers()
+  fixture.become('writable')
+  deepEqual([await send(2), await send(1, 2)], [['NOT_ENOUGH_REPLICAS'], [7, 8]])
+})
+
+// The Java producer bumps its epoch only after this error.
+test('a producer that skips a failed batch gets OUT_OF_ORDER_SEQUENCE_NUMBER at its second attempt', async () => {
+  const { fixture, send } = await withKnownProducer()
+  fixture.become('unavailable')
+  deepEqual(await send(1), ['NOT_ENOUGH_REPLICAS'])
+  fixture.become('open')
+  deepEqual([await send(2), await send(2)], [['NOT_ENOUGH_REPLICAS'], ['OUT_OF_ORDER_SEQUENCE_NUMBER']])
+})
+
+// An earlier handover has left the marker, and a log accepts any sequence number after it.
+test('no batch overtakes the first one after a reset marker', async () => {
+  const fixture = await ForwardingFixture.start()
+  const producerId = forwardedProducerId(fixture.topicId, 7n) as bigint
+  const marker = buildResetMarker({ producerId, offset: 0, leaderEpoch: 0, timestamp: NOW })
+  const source = new MirrorWriter(fixture.source.partition('orders'), fixture.source.replicas)
+  await source.append(marker, { endOffset: 0, leaderEpoch: 0 })
+  await fixture.run()
+  const leaders = [2, 1]
+  fixture.onWire = direction => {
+    if (direction === 'request') fixture.leader = leaders.shift() ?? 1
+  }
+  const send = fixture.connect()
+  const seen = responses(send({ orders: sequenced(5) }), send({ orders: sequenced(6) }))
+  await fixture.run()
+  deepEqual(seen, ['REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS'])
 })
 
 test('held requests go on in order, to the source or to the promoted topic', async () => {
@@ -197,8 +267,7 @@ async function produceAll(fixture: ForwardingFixture, count: number, isIdempoten
     const results = await Promise.all(ids.map(id => send({ orders: isIdempotent ? sequenced(id) : plain(id) })))
     for (const [index, [result]] of results.entries()) if (typeof result === 'number') offsets.set(next + index, result)
     const failed = results.findIndex(([result]) => typeof result !== 'number')
-    // Clients give up on a first batch that is out of order.
-    ok(results[failed]?.[0] !== 'OUT_OF_ORDER_SEQUENCE_NUMBER')
+    ok(!results.flat().includes('OUT_OF_ORDER_SEQUENCE_NUMBER'))
     next += isIdempotent && failed >= 0 ? failed : ids.length
     if (round % 3 === 2) send = fixture.connect()
   }

@@ -6,13 +6,14 @@ import type { ClientContext } from '../../network/request-handler.ts'
 import { type BatchHeader, hasProducerId, isTransactional } from '../../protocol/batches/batch-header.ts'
 import { leaderEpochAt } from '../../protocol/batches/batch-layout.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
 import { ClientAppendError } from '../../replica/client-append-error.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { intactClientBatch } from '../../replica/validate-client-batch.ts'
-import { FirstBatches } from './first-batches.ts'
+import { FailedBatches } from './failed-batches.ts'
 import { acknowledgment, type Flight, notForwarded, outcomeOfFlight } from './forward-batch.ts'
 import { ForwardingClients } from './forwarding-clients.ts'
 import { LeaderChanges, type PartitionResult } from './leader-changes.ts'
@@ -37,7 +38,8 @@ export interface ClientBatch {
   readonly records: Buffer | null
 }
 
-type IntactBatch = ClientBatch & ReturnType<typeof intactClientBatch>
+/** `key` names the partition and the producer's own id. */
+type IntactBatch = ClientBatch & ReturnType<typeof intactClientBatch> & { readonly key: string }
 
 /** Clients time out after the request's timeout too, and would close the connection before they see the error. */
 const TIMEOUT_SHARE = 0.9
@@ -60,7 +62,7 @@ export class ForwardedProduce {
   readonly #port: ProduceForwarding
   readonly #clock: Clock
   readonly #clients: ForwardingClients
-  readonly #firstBatches: FirstBatches
+  readonly #failedBatches: FailedBatches
   readonly #leaderChanges: LeaderChanges
   /** By link id. */
   readonly #inFlightBytes = new Map<string, number>()
@@ -70,7 +72,7 @@ export class ForwardedProduce {
     this.#port = port
     this.#clock = clock
     this.#clients = new ForwardingClients(clock)
-    this.#firstBatches = new FirstBatches(clock)
+    this.#failedBatches = new FailedBatches(clock)
     this.#leaderChanges = new LeaderChanges(port, clock)
   }
 
@@ -128,45 +130,50 @@ export class ForwardedProduce {
   /** Undefined if the batch is for the local log. It takes its place in the order in the calling turn. */
   append(call: ForwardingCall, given: ClientBatch): AppendOutcome | Promise<AppendOutcome> | undefined {
     const route = this.#port.route(given.topicId)
-    if (!route && this.#firstBatches.isEmpty) return undefined
+    if (!route && this.#failedBatches.isEmpty) return undefined
     try {
-      const batch = { ...given, ...intactClientBatch(given.records, call.version) }
-      return route ? this.#route(call, batch, route) : this.#admitLocal(batch)
+      const intact = intactClientBatch(given.records, call.version)
+      const batch = { ...given, ...intact, key: `${given.topicId}/${given.index}/${intact.header.producerId}` }
+      if (route) return this.#route(call, batch, route)
+      // A batch may have failed just before the topic became writable.
+      return this.#admit(batch) ? undefined : behindFailed
     } catch (error) {
       if (!(error instanceof ClientAppendError)) throw error
       return route && failedAppend(error.errorCode, error.message)
     }
   }
 
-  /** A first batch may have failed just before the topic became writable. */
-  #admitLocal(batch: IntactBatch): AppendOutcome | undefined {
-    const { partition, header } = batch
-    const isKnown = partition.log.producer(header.producerId)?.producerEpoch === header.producerEpoch
-    if (!isKnown && this.#firstBatches.isBehindFirst(keyOf(batch), header)) return behindFirst
-    this.#firstBatches.forget(keyOf(batch), header)
-    return undefined
+  /** The batch must have the producer id under which the log knows its producer. */
+  #admit(batch: IntactBatch): boolean {
+    const isChecked = knowsProducer(batch)
+    const fitsLog = isChecked && batch.partition.log.checkProducer(batch.header).kind !== 'refused'
+    if (fitsLog) this.#failedBatches.forget(batch.key)
+    return fitsLog || this.#failedBatches.admit(batch.key, batch.header, isChecked)
   }
 
-  #route(call: ForwardingCall, batch: IntactBatch, route: ForwardingRoute): AppendOutcome | Promise<AppendOutcome> {
-    const { partition, header } = batch
+  #route(call: ForwardingCall, given: IntactBatch, route: ForwardingRoute): AppendOutcome | Promise<AppendOutcome> {
+    const { partition, header, key } = given
     const isIdempotent = hasProducerId(header)
-    const producerId = isIdempotent ? forwardedProducerId(batch.topicId, header.producerId) : header.producerId
-    const refusal = route.kind === 'held' ? undefined : whyNeverForwarded(batch, producerId)
+    const producerId = isIdempotent ? forwardedProducerId(given.topicId, header.producerId) : header.producerId
+    const refusal = route.kind === 'held' ? undefined : whyNeverForwarded(given, producerId)
     if (refusal) return failedAppend(ErrorCode.POLICY_VIOLATION, `${partition.name} is a mirror. ${refusal}`)
-    const isFirst = isIdempotent && (producerId === undefined || !partition.log.producer(producerId))
-    if (isFirst && this.#firstBatches.isBehindFirst(keyOf(batch), header)) return behindFirst
-    if (isFirst) this.#firstBatches.attempt(keyOf(batch), header)
-    else if (!this.#firstBatches.isEmpty) this.#firstBatches.forget(keyOf(batch), header)
-    if (route.kind === 'unavailable') return notForwarded(route.message)
-    if (route.kind === 'held') return failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, route.message)
-    const outcome = this.#forward(call, { ...batch, header: { ...header, producerId: producerId ?? -1n } }, route)
-    if (!isFirst) return outcome
-    const settled = outcome.then(result => {
-      if (result.errorCode === ErrorCode.NONE) this.#firstBatches.forget(keyOf(batch), header)
-      return result
+    const batch = { ...given, header: { ...header, producerId: producerId ?? -1n } }
+    if (!isIdempotent) return route.kind === 'open' ? this.#forward(call, batch, route) : refusalOf(route)
+    if (!this.#admit(batch)) return behindFailed
+    // The source would accept any sequence number in place of a first batch, so the next batch waits for its outcome.
+    const isFirst = !knowsProducer(batch)
+    if (isFirst || route.kind !== 'open') this.#failedBatches.add(key, header)
+    if (route.kind !== 'open') return refusalOf(route)
+    const outcome = this.#forward(call, batch, route).then(result => {
+      if (result.errorCode === ErrorCode.NONE) {
+        if (isFirst) this.#failedBatches.forget(key)
+        return result
+      }
+      const isEarliest = this.#failedBatches.add(key, header)
+      return isEarliest || result.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER ? result : behindFailed
     })
-    call.blocking.push(settled)
-    return settled
+    if (isFirst) call.blocking.push(outcome)
+    return outcome
   }
 
   async #forward(call: ForwardingCall, batch: IntactBatch, route: OpenRoute): Promise<AppendOutcome> {
@@ -224,9 +231,16 @@ export class ForwardedProduce {
   }
 }
 
-const behindFirst = notForwarded("The records were not written, because the producer's previous batch has failed.")
+const behindFailed = notForwarded("The records were not written, because the producer's previous batch has failed.")
 
-const keyOf = ({ topicId, index }: ClientBatch): string => `${topicId}/${index}`
+const refusalOf = ({ kind, message }: Exclude<ForwardingRoute, OpenRoute>): AppendOutcome =>
+  kind === 'held' ? failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, message) : notForwarded(message)
+
+/** False if the log would accept any sequence number, which it also does after a reset marker. */
+function knowsProducer({ partition, header }: IntactBatch): boolean {
+  const producer = partition.log.producer(header.producerId)
+  return producer !== undefined && hasProducerState(producer)
+}
 
 function whyNeverForwarded(
   { bytes, header }: { bytes: Buffer; header: BatchHeader },
