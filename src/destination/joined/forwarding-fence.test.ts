@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid } from '../../core/uuid.ts'
-import type { FenceKind, HandOverCompletion } from '../../link/ports/index.ts'
+import type { FenceAcl, FenceKind, HandOverCompletion } from '../../link/ports/index.ts'
 import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
 import { allowAll, denyWrite, fenceConfigs, isLedBehindFence } from './fence-values.ts'
@@ -40,10 +40,10 @@ async function fixture() {
     await work()
     return [...cluster.commands]
   }
-  const change = (kind: 'standard' | 'forwarding', keepsAllow = false) =>
+  const change = (kind: 'standard' | 'forwarding', keptAcls: FenceAcl[] = []) =>
     commandsOf(async () => {
       state.kind = 'changing'
-      await fence.change({ topicId, kind, configs: new Map([['compression.type', 'zstd']]), keepsAllow })
+      await fence.change({ topicId, kind, configs: new Map([['compression.type', 'zstd']]), keptAcls })
       state.kind = kind
     })
   const plan = fence.plan(topicId)
@@ -61,11 +61,14 @@ test('with gzip, the smallest record exceeds the size limit', () => {
 })
 
 test('each fence is complete before the other is removed', async () => {
-  const { change } = await fixture()
+  const { change, fence } = await fixture()
   deepEqual(await change('forwarding'), ['set compression.type gzip', 'delete DENY', 'delete ALLOW'])
   deepEqual(await change('forwarding'), [])
   deepEqual(await change('standard'), ['create ALLOW', 'create DENY', 'set compression.type zstd'])
-  deepEqual(await change('forwarding', true), ['set compression.type gzip', 'delete DENY'])
+  deepEqual(await change('forwarding', ['allow']), ['set compression.type gzip', 'delete DENY'])
+  await change('standard')
+  deepEqual(await change('forwarding', ['deny']), ['set compression.type gzip', 'delete ALLOW'])
+  deepEqual(fence.forwarding.presentAcls('orders'), ['deny'])
 })
 
 test("its configs are restored, and an operator's ACLs outlast it", async () => {

@@ -5,6 +5,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type {
   ExternalFence,
+  FenceAcl,
   FenceAdmin,
   FenceChange,
   FenceKind,
@@ -33,7 +34,6 @@ import {
 } from '../controller-batches.ts'
 import {
   type ClusterSecurity,
-  denyWrite,
   fenceAclsOf,
   fenceConfigs,
   forwardingConfigs,
@@ -67,6 +67,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   readonly forwarding: ForwardingFence = {
     overriddenConfigs: new Set(forwardingConfigs.keys()),
     risks: () => forwardingRisks(this.#options.controller.image),
+    presentAcls: topic => fenceAclsOf(this.#options.controller.image, topic, this.#options.security).map(nameOf),
   }
   readonly #options: JoinedFenceOptions
   readonly #handOver: TopicHandOver
@@ -116,13 +117,13 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   }
 
   /** Adds the new fence before it removes the old one. Brokers apply both in the order of the metadata log. */
-  async change({ topicId, kind, configs, keepsAllow }: FenceChange): Promise<void> {
+  async change({ topicId, kind, configs, keptAcls }: FenceChange): Promise<void> {
     const { controller, security } = this.#options
     const topic = controller.image.topics.get(topicId)?.name
     if (topic === undefined) return
     if (kind === 'forwarding') {
       await this.#replaceConfigs(topic, forwardingConfigs.keys(), forwardingConfigs)
-      await this.#deleteAcls(topic, keepsAllow)
+      await this.#deleteAcls(topic, keptAcls)
     } else {
       await this.#createAcls(missingAcls(controller.image, topic, security))
       await this.#replaceConfigs(topic, forwardingConfigs.keys(), configs)
@@ -219,7 +220,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const kind = this.#options.kindOf(topic.id)
     await this.#replaceConfigs(topic.name, overriddenKeys(kind), meant)
     // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
-    if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keepsAllow)
+    if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keepsAllow ? ['allow'] : [])
   }
 
   /** Sets the overrides of `keys` to `values`, and deletes those that have no value. */
@@ -241,15 +242,15 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     for (const acl of acls) requireSuccess(await this.#createAcl(acl), `${textOf(acl)} could not be created`)
   }
 
-  async #deleteAcls(topic: string, keepsAllow = false): Promise<void> {
+  async #deleteAcls(topic: string, kept: readonly FenceAcl[] = []): Promise<void> {
     for (const acl of fenceAclsOf(this.#options.controller.image, topic, this.#options.security))
-      if (!keepsAllow || acl.permissionType === AclPermission.DENY)
-        requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
+      if (!kept.includes(nameOf(acl))) requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
   }
 }
 
-const textOf = (acl: AclEntry): string =>
-  acl.permissionType === denyWrite('').permissionType ? 'the DENY WRITE ACL' : 'the ALLOW ALL ACL'
+const nameOf = (acl: AclEntry): FenceAcl => (acl.permissionType === AclPermission.DENY ? 'deny' : 'allow')
+
+const textOf = (acl: AclEntry): string => (nameOf(acl) === 'deny' ? 'the DENY WRITE ACL' : 'the ALLOW ALL ACL')
 
 /** True if a Lockstep node is a replica of any partition. */
 const isNearUs = (image: MetadataImage, topic: TopicImage): boolean =>

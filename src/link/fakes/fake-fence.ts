@@ -7,6 +7,7 @@ import type {
   AclBinding,
   DestinationAdapter,
   ExternalFence,
+  FenceAcl,
   FenceAdmin,
   LeadershipTransfer,
   Takeover,
@@ -16,6 +17,7 @@ import type { FakePartition } from './fake-mirror-log.ts'
 
 interface FencedTopic {
   readonly topicId: Uuid
+  readonly name: string
   configs: ReadonlyMap<string, string>
   readonly logs: readonly FakePartition[]
 }
@@ -31,6 +33,8 @@ const FORWARDING_KEY = 'compression.type'
 export class FakeFence {
   /** The topics that have the fence of a link that forwards. */
   readonly forwarding = new Set<Uuid>()
+  /** The entries that look like the standard fence's, by topic name. Only a change of the fence updates them. */
+  readonly acls = new Map<string, readonly FenceAcl[]>()
   forwardingRisks: readonly string[] = []
   /** What is in the way of a release, by partition. */
   readonly blockers = new Map<number, string>()
@@ -95,9 +99,16 @@ export class FakeFence {
           return changed.map(([key]) => key)
         })
       },
-      forwarding: { overriddenConfigs: new Set([FORWARDING_KEY]), risks: () => this.forwardingRisks },
-      change: ({ topicId, kind, configs }) =>
+      forwarding: {
+        overriddenConfigs: new Set([FORWARDING_KEY]),
+        risks: () => this.forwardingRisks,
+        presentAcls: topic => this.acls.get(topic) ?? [],
+      },
+      change: ({ topicId, kind, configs, keptAcls }) =>
         process.effect('change fence', () => {
+          const name = this.#topics.get(topicId)?.name ?? ''
+          const kept = this.acls.get(name)?.filter(acl => keptAcls.includes(acl)) ?? []
+          this.acls.set(name, kind === 'forwarding' ? kept : ['allow', 'deny'])
           this.#compress(topicId, kind === 'forwarding' ? 'gzip' : configs.get(FORWARDING_KEY))
           if (kind === 'forwarding') this.forwarding.add(topicId)
           else this.forwarding.delete(topicId)

@@ -9,11 +9,16 @@ import type { AbortedTransactions } from './transaction-ports.ts'
  */
 export type FenceKind = 'standard' | 'changing' | 'forwarding'
 
+/** The standard fence's ALLOW ALL and DENY WRITE for `User:*`. An operator can create identical entries. */
+export type FenceAcl = 'allow' | 'deny'
+
 export interface ForwardingFence {
   /** The topic configs that it overrides in addition to those of the standard fence. */
   readonly overriddenConfigs: ReadonlySet<string>
   /** Why forwarded producers could get errors that they do not retry, each with its remedy. */
   risks(): readonly string[]
+  /** The entries that exist for this topic name, whether or not a fence has created them. */
+  presentAcls(topic: string): readonly FenceAcl[]
 }
 
 export interface FenceChange {
@@ -21,8 +26,8 @@ export interface FenceChange {
   readonly kind: Exclude<FenceKind, 'changing'>
   /** The intended overrides, which replace those of the forwarding fence. */
   readonly configs: ReadonlyMap<string, string>
-  /** The fence's ALLOW is also a synced ACL, and must stay. */
-  readonly keepsAllow: boolean
+  /** The entries that must stay, because they are also synced ACLs or an operator's. */
+  readonly keptAcls: readonly FenceAcl[]
 }
 
 /**

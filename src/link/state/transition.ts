@@ -97,7 +97,7 @@ export function withHistory(record: MirrorRecord, change: Omit<StateChange, 'sta
 function entered(record: MirrorRecord, state: MirrorTopicState, detail: TransitionDetail): MirrorRecord | undefined {
   if (state === 'none') return undefined
   const { event, reason, timeMs } = detail
-  const { fence: _removed, ...unfenced } = record
+  const { fence: _removed, operatorAcls: _merged, ...unfenced } = record
   return {
     ...(state === 'STOPPED' ? unfenced : record),
     state,

@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import type { FenceAcl } from '../ports/index.ts'
 
 const COMPRESSION = 'compression.type'
 const FORWARDS = { [FORWARDING_KEY]: 'true' }
@@ -15,8 +16,9 @@ async function joined(): Promise<EngineFixture> {
   return fixture
 }
 
-async function mirrored(configs: Record<string, string>, intended?: string) {
+async function mirrored(configs: Record<string, string>, intended?: string, acls: FenceAcl[] = []) {
   const fixture = await joined()
+  fixture.cluster.fence.acls.set('orders', acls)
   await fixture.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink: true })
   fixture.source.addTopic('orders', 1)
   await fixture.engine.createMirror('west', mirrorRequest('orders', intended ? { [COMPRESSION]: intended } : {}))
@@ -67,6 +69,23 @@ test('a change in either direction completes after a crash at any side effect', 
         deepEqual(standing(), isOn ? ['forwarding', 'gzip', 'zstd'] : ['standard', 'zstd', undefined], `${side} ${at}`)
         await fixture.engine.stop()
       }
+})
+
+test("an operator's DENY outlasts the fence's equal entry, until the operator deletes it", async () => {
+  const { fixture, forward } = await mirrored({}, undefined, ['deny'])
+  const { acls } = fixture.cluster.fence
+  const afterEnabling = async () => {
+    await forward(false)
+    await forward(true)
+    return acls.get('orders')
+  }
+  acls.set('orders', ['allow', 'deny'])
+  deepEqual(await afterEnabling(), ['deny'], 'it existed before the mirror')
+  acls.set('orders', [])
+  deepEqual(await afterEnabling(), [])
+  acls.set('orders', ['allow', 'deny'])
+  deepEqual(await afterEnabling(), ['allow', 'deny'], 'they were added while the link forwarded')
+  await fixture.engine.stop()
 })
 
 test("ACL sync brings a producer's WRITE grant while the link forwards", async () => {

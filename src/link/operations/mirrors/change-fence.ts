@@ -8,7 +8,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isBecomingMirror, isFenced } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { hasSyncedAllow } from '../../tasks/acls/fence-acls.ts'
+import { operatorAclsOf, syncedFenceAcls } from '../../tasks/acls/fence-acls.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'admin' | 'topicConfigs'>
 
@@ -34,12 +34,14 @@ export async function changeFence(context: Context, id: MirrorId): Promise<void>
     const record = desired.mirror(id.linkId, id.mirrorTopic)
     const kind = record && wantedFence(context, record)
     if (!record || !kind) return
-    const { topicId } = record
-    const { trueConfigs: configs } = await changes.update(record, now => {
+    const { topicId, mirrorTopic } = record
+    const { trueConfigs: configs, operatorAcls: ofOperator = [] } = await changes.update(record, now => {
       const intended = now.fence === undefined ? topicConfigs.keptOf(topicId, keys) : []
-      return { ...now, fence: 'changing', trueConfigs: new Map([...now.trueConfigs, ...intended]) }
+      const operatorAcls = operatorAclsOf(desired, destination.fence, mirrorTopic)
+      return { ...now, fence: 'changing', operatorAcls, trueConfigs: new Map([...now.trueConfigs, ...intended]) }
     })
-    await admin().fence?.change?.({ topicId, kind, configs, keepsAllow: hasSyncedAllow(desired, record.mirrorTopic) })
+    const keptAcls = [...ofOperator, ...syncedFenceAcls(desired, mirrorTopic)]
+    await admin().fence?.change?.({ topicId, kind, configs, keptAcls })
     await changes.update(record, ({ fence: _changing, ...now }) =>
       kind === 'forwarding'
         ? { ...now, fence: kind }

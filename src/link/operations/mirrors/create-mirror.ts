@@ -7,7 +7,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import type { CreateTopicFailure, DestinationTopic } from '../../ports/index.ts'
+import type { CreateTopicFailure, DestinationTopic, FenceAcl } from '../../ports/index.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import { autoCreateConditions, isBlocker, nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
@@ -26,6 +26,7 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { mirrorCreationStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { mirrorCreationKey } from '../../state/records/state-key.ts'
 import { entryState } from '../../state/transition.ts'
+import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 import { type MirrorPlan, mirrorNameOf, planDiscovered, planMirror, previewMirror } from './plan-mirror.ts'
 
 export type CreationContext = Pick<
@@ -107,7 +108,9 @@ export async function finishMirrorCreation(
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
-  await bind(context, await createTopic(context, creation, mayBeOurs), creation)
+  // An earlier attempt may have created the fence's ACLs.
+  const operatorAcls = mayBeOurs ? [] : operatorAclsOf(context.desired, context.destination.fence, creation.mirrorTopic)
+  await bind(context, await createTopic(context, creation, mayBeOurs), { ...creation, operatorAcls })
 }
 
 const topicRequest = (creation: MirrorCreationRecord) => ({
@@ -171,7 +174,11 @@ async function isUntouched(
 }
 
 /** Writes the mirror record and deletes the intent in one durable batch. */
-async function bind(context: CreationContext, topic: DestinationTopic, creation: MirrorCreationRecord): Promise<void> {
+async function bind(
+  context: CreationContext,
+  topic: DestinationTopic,
+  { operatorAcls = [], ...creation }: MirrorCreationRecord & { operatorAcls?: readonly FenceAcl[] },
+): Promise<void> {
   const timeMs = context.clock.nowMs()
   const reason = `created as a mirror of ${creation.sourceTopic}`
   const mirror: MirrorRecord = {
@@ -185,6 +192,7 @@ async function bind(context: CreationContext, topic: DestinationTopic, creation:
     startOffsets: creation.startOffsets,
     ...entryState('create', { reason, timeMs }),
     trueConfigs: context.topicConfigs.kept(creation.configs),
+    ...(operatorAcls.length > 0 && { operatorAcls }),
   }
   await context.changes.create(mirror, [intentTombstone(creation)])
   context.logger.info('mirror topic created', { topic: creation.mirrorTopic, partitions: creation.startOffsets.length })

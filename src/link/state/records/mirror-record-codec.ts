@@ -86,6 +86,7 @@ const table = message({
       { versions: '5+' },
     ),
     fence: string({ tag: 0 }),
+    operatorAcls: list(string, { tag: 1 }),
   },
 })
 
@@ -127,6 +128,7 @@ export function encodeMirrorRecord(record: MirrorRecord): Buffer {
       restore: restores(record),
       reversal: reversals(record),
       fence: record.fence ?? '',
+      operatorAcls: [...(record.operatorAcls ?? [])],
     },
     mirrorRecordVersion,
   )
@@ -177,6 +179,7 @@ export function decodeMirrorRecord(
     together: value.together,
     trueConfigs: new Map(value.trueConfigs.map(({ key: name, value: text }) => [name, text])),
     ...fence(value),
+    ...operatorAcls(value),
   }
 }
 
@@ -184,6 +187,11 @@ function fence({ fence: kind }: Infer<typeof table>): Pick<MirrorRecord, 'fence'
   if (kind === '') return {}
   if (kind !== 'changing' && kind !== 'forwarding') throw new RangeError(`unknown write fence ${kind}`)
   return { fence: kind }
+}
+
+function operatorAcls(value: Infer<typeof table>): Pick<MirrorRecord, 'operatorAcls'> {
+  const known = value.operatorAcls.filter(name => name === 'allow' || name === 'deny')
+  return known.length > 0 ? { operatorAcls: known } : {}
 }
 
 /** One or none. */

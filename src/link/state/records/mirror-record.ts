@@ -1,6 +1,7 @@
 /** The record of one mirror topic in `__lockstep_state`: its state, and all that must survive a coordinator change. */
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
+import type { FenceAcl } from '../../ports/index.ts'
 
 /** A partition that does not follow its source any more, and why. */
 export interface PartitionFailure {
@@ -178,6 +179,8 @@ export interface MirrorRecord {
   readonly trueConfigs: ReadonlyMap<string, string>
   /** The `FenceKind` of an external write fence. Absent for the standard one, and once the mirror has stopped. */
   readonly fence?: 'changing' | 'forwarding'
+  /** The ACLs of the standard fence that existed before it. Enabling produce forwarding must not delete them. */
+  readonly operatorAcls?: readonly FenceAcl[]
   readonly history: readonly StateChange[]
 }
 

@@ -2,9 +2,9 @@
  * Recognizes the ACLs with which a Lockstep cluster fences its mirrors. They last only as long as the mirror, so ACL
  * sync does not copy them.
  */
-import type { AclBinding } from '../../ports/index.ts'
+import type { AclBinding, ExternalFence, FenceAcl } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
-import { allowEveryone } from './write-block-acls.ts'
+import { allowEveryone, denyWrites } from './write-block-acls.ts'
 
 const TOPIC = 2
 const LITERAL = 3
@@ -18,9 +18,27 @@ export type FenceOf = (topic: string) => readonly string[] | undefined
 export const withoutFenceAcls = (acls: readonly AclBinding[], fenceOf: FenceOf): readonly AclBinding[] =>
   acls.filter(acl => !isOfFence(acl, fenceOf))
 
-/** True if a link has synced the same ALLOW entry that a fence of this cluster puts on the topic. */
+const ENTRIES = { allow: allowEveryone, deny: denyWrites }
+
+/** The entries that a link has synced, and that a fence of this cluster also puts on the topic. */
+export const syncedFenceAcls = (desired: DesiredState, topic: string): FenceAcl[] =>
+  (['allow', 'deny'] as const).filter(name =>
+    desired.links().some(({ linkId }) => desired.ownsAcl(linkId, ENTRIES[name](topic))),
+  )
+
 export const hasSyncedAllow = (desired: DesiredState, topic: string): boolean =>
-  desired.links().some(({ linkId }) => desired.ownsAcl(linkId, allowEveryone(topic)))
+  syncedFenceAcls(desired, topic).includes('allow')
+
+/** An operator's entries that equal the fence's. Kafka merges equal ACLs, so call it before the fence has any. */
+export function operatorAclsOf(desired: DesiredState, fence: ExternalFence | undefined, topic: string): FenceAcl[] {
+  const present = fence?.forwarding?.presentAcls(topic) ?? []
+  if (present.length === 0) return []
+  // The fence of a deleted mirror is removed just before its record.
+  const records = [...desired.links()].flatMap(({ linkId }) => desired.mirror(linkId, topic) ?? [])
+  const fenced = records.find(({ state, fence: kind }) => state !== 'STOPPED' && kind !== 'forwarding')
+  if (fenced) return present.filter(name => fenced.operatorAcls?.includes(name))
+  return present.filter(name => !syncedFenceAcls(desired, topic).includes(name))
+}
 
 /** A fence has DENY WRITE or ALLOW ALL for every principal, or DENY WRITE for those that it names. */
 function isOfFence(acl: AclBinding, fenceOf: FenceOf): boolean {
