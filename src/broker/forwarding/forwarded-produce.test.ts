@@ -163,6 +163,13 @@ test('a hold ends with a retriable error before the client times out', async () 
   deepEqual(seen, ['NOT_LEADER_OR_FOLLOWER'])
 })
 
+test('that error has no leader hint, which franz-go would follow without a backoff', async () => {
+  const fixture = await ForwardingFixture.start()
+  fixture.become('held')
+  const [response] = await Promise.all([produce(fixture.node), fixture.advance(1000)])
+  deepEqual([response?.errorCode, response?.currentLeader.leaderId], [6, -1])
+})
+
 test('after a failover, local records do not acknowledge a batch that only the source has', async () => {
   const fixture = await ForwardingFixture.start()
   const seen = responses(fixture.connect()({ orders: plain(1) }))

@@ -16,7 +16,6 @@
  */
 
 import type { Uuid } from '../../core/uuid.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { isInternalTopic } from '../../metadata/topic-names.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { ProduceApi, type ProduceRequest, type ProduceResponse } from '../../protocol/messages/00-produce.ts'
@@ -71,8 +70,6 @@ export const produce = handlerOf(ProduceApi, {
     const errors = topics.flatMap(errorsOf)
     if (errors.length > 0) await forwardedProduce.admitErrors(call, errors)
     if (acks === 0) return closeAfterError(topics.flatMap(topic => topic.outcomes))
-    // The leader may have changed during a wait.
-    const { image } = broker.controller
     const endpoints = new Map<number, NodeEndpoint>()
     return {
       responses: topics.map(({ data, topic, outcomes }) => ({
@@ -80,7 +77,7 @@ export const produce = handlerOf(ProduceApi, {
         topicId: data.topicId,
         partitionResponses: data.partitionData.flatMap(({ index }, i) => {
           const outcome = outcomes[i]
-          return outcome ? responseOf(outcome, { index, topic, origin, image, endpoints }) : []
+          return outcome ? responseOf(outcome, { index, topic, origin, broker, endpoints }) : []
         }),
       })),
       nodeEndpoints: [...endpoints.values()],
@@ -208,7 +205,7 @@ function responseOf(
     index: number
     topic: ResolvedTopic
     origin: RequestOrigin
-    image: MetadataImage
+    broker: BrokerContext
     endpoints: Map<number, NodeEndpoint>
   },
 ): Input<typeof ProduceResponse>['responses'][number]['partitionResponses'][number] {
@@ -225,8 +222,12 @@ function responseOf(
     errorMessage: outcome.errorMessage,
   }
   if (outcome.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || of.origin.version < 10) return response
-  const placed = of.topic.image && of.image.topics.get(of.topic.image.id)?.partitions[of.index]
-  const { leader, endpoint } = currentLeader(of.image, placed, of.origin.client.listener)
+  // The leader may have changed during a wait.
+  const { image } = of.broker.controller
+  const placed = of.topic.image && image.topics.get(of.topic.image.id)?.partitions[of.index]
+  // franz-go follows a hint without a backoff, so it would retry in a tight loop while this node holds the topic.
+  if (placed?.leader === of.broker.brokerId) return response
+  const { leader, endpoint } = currentLeader(image, placed, of.origin.client.listener)
   if (endpoint) of.endpoints.set(endpoint.nodeId, endpoint)
   return { ...response, currentLeader: leader }
 }
