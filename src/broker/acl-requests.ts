@@ -1,7 +1,8 @@
 /** What the handlers of CreateAcls, DescribeAcls and DeleteAcls have in common. */
 import { ErrorCode } from '../protocol/errors.ts'
 import { isEverythingAllowed } from './authorization.ts'
-import { type BrokerContext, CloseConnection, RequestFailure } from './handler.ts'
+import { CloseConnection } from './close-connection.ts'
+import { type BrokerContext, RequestFailure } from './handler.ts'
 
 /** The number that stands for "unknown" in every field with a number of ACLs. */
 const UNKNOWN = 0

@@ -15,7 +15,6 @@ import type { Authorizer } from '../metadata/authorizer.ts'
 import type { Controller } from '../metadata/controller-port.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { FrameBuffers } from '../network/frame-buffers.ts'
-import { RequestRefused } from '../network/headers.ts'
 import type { ClientContext, IncomingRequest, RequestProgress } from '../network/request-handler.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { DecodeError } from '../protocol/schema/codec-errors.ts'
@@ -25,6 +24,7 @@ import type { ProducerIds } from '../replica/producer-ids.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
 import type { WriteGate } from '../replica/write-gate.ts'
 import type { BrokerSettings } from './broker-settings.ts'
+import { CloseConnection } from './close-connection.ts'
 import type { SessionCache } from './fetch-sessions/session-cache.ts'
 import type { ForwardedProduce } from './forwarding/forwarded-produce.ts'
 import type { JoinedCluster } from './joined/joined-cluster.ts'
@@ -107,9 +107,6 @@ export class RequestFailure extends Error {
     this.errorCode = errorCode
   }
 }
-
-/** The only answer is to end the connection; the listener does so with the message in the log. */
-export class CloseConnection extends RequestRefused {}
 
 export interface HandlerDefinition<Q, R> {
   /** Versions that this handler serves. */

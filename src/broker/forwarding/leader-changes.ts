@@ -5,7 +5,7 @@
 import { type Clock, sharedSleep } from '../../core/clock.ts'
 import type { ProduceForwarding } from '../../core/produce-forwarding.ts'
 import { ErrorCode, errorOf } from '../../protocol/errors.ts'
-import { CloseConnection } from '../handler.ts'
+import { CloseConnection } from '../close-connection.ts'
 
 export interface PartitionResult {
   readonly topicId: string

@@ -24,10 +24,11 @@ import { type Acks, type AppendOutcome, appendFromClient, failedAppend } from '.
 import type { Partition } from '../../replica/partition.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { allowed } from '../authorization.ts'
+import { CloseConnection } from '../close-connection.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
 import type { ClientBatch, ForwardingCall } from '../forwarding/forwarded-produce.ts'
 import type { PartitionResult } from '../forwarding/leader-changes.ts'
-import { type BrokerContext, CloseConnection, handlerOf, RequestFailure, type RequestOrigin } from '../handler.ts'
+import { type BrokerContext, handlerOf, RequestFailure, type RequestOrigin } from '../handler.ts'
 import { type ResolvedTopic, resolveTopic } from '../resolve-topic.ts'
 import { checkTransactions, isTransactionalData, noChecks, type TransactionChecks } from '../transactional-produce.ts'
 

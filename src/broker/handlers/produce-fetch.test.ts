@@ -9,9 +9,9 @@ import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { FetchApi } from '../../protocol/messages/01-fetch.ts'
 import type { WriteGate } from '../../replica/write-gate.ts'
+import { CloseConnection } from '../close-connection.ts'
 import { batch, deleteRecords, fetch, NOW, type Produced, produce } from '../fakes/requests.ts'
 import { TestNode } from '../fakes/test-node.ts'
-import { CloseConnection } from '../handler.ts'
 
 test('what was produced in any version is fetched in any version', async () => {
   const node = await TestNode.start()

@@ -5,7 +5,8 @@
 import { OperationalError } from '../../core/errors.ts'
 import type { ClientContext, IncomingRequest } from '../../network/request-handler.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { type BrokerContext, CloseConnection, type Handler, isKafkaError } from '../handler.ts'
+import { CloseConnection } from '../close-connection.ts'
+import { type BrokerContext, type Handler, isKafkaError } from '../handler.ts'
 
 /** The row with the controller in the place of its handler. The client's rights are judged there. */
 export const forwarded = (row: Handler): Handler => ({

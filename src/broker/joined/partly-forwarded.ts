@@ -4,7 +4,8 @@
  */
 import type { IncomingRequest } from '../../network/request-handler.ts'
 import type { Api } from '../../protocol/schema/message.ts'
-import { type BrokerContext, CloseConnection, type Handler } from '../handler.ts'
+import { CloseConnection } from '../close-connection.ts'
+import type { BrokerContext, Handler } from '../handler.ts'
 import { forwarded, forwardOrRefuse } from './forwarded-handlers.ts'
 
 /** How such a request and its answer are taken apart and put together. */
