@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import type { CutoverRequest } from '../api/cutover-api.ts'
+import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
@@ -280,6 +281,19 @@ test("the link's own user passes a strict check, unless applications share it", 
   match(own.of('users'), /^INFO User:link: The link authenticates as this user/)
   fixture.source.acls = { kind: 'acls', acls: [read, { ...read, operation: 4 }] }
   match((await report(fixture)).of('acls', 'users'), /lacks ALLOW READ.*lacks ALLOW WRITE.*WARNING User:link: .*SCRAM/s)
+})
+
+test('a link that forwards is expected to have WRITE at the source, and is reported without it', async () => {
+  const fixture = await mirroring()
+  const enable = [{ name: FORWARDING_KEY, operation: 'SET' as const, value: 'true' }]
+  await fixture.engine.alterLinkConfigs('west', enable, { validateOnly: false })
+  fixture.source.acls = { kind: 'acls', acls: [{ ...allowEveryone('orders'), principal: 'User:link', operation: 4 }] }
+  Object.assign(fixture.source.admin, { users: ['link'], ownUsers: ['link'] })
+  await run(fixture, 12)
+  const granted = await report(fixture, { strict: true })
+  deepEqual([granted.ready, granted.of('acls')], [true, ''])
+  fixture.source.unwritable.add('orders')
+  match((await report(fixture)).of('forwarding'), /^WARNING orders: The source rejects forwarded records. Grant/)
 })
 
 test('a promote waits for a conflict that would rewind a group, but not for a group that has moved here', async () => {

@@ -6,7 +6,7 @@ import { UNKNOWN_TRAFFIC } from '../api/traffic-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
-import { checkForwarding } from '../operations/cutover/forwarding-check.ts'
+import { checkTraffic } from '../operations/cutover/forwarding-check.ts'
 
 /** Each node leads one partition, which has a backlog of 3 direct records. */
 async function mirroring(forwards: boolean): Promise<TwoNodes> {
@@ -23,7 +23,7 @@ async function mirroring(forwards: boolean): Promise<TwoNodes> {
 const viewOf = (nodes: TwoNodes) => nodes.engines[1].describeMirror('west', 'orders')
 
 const readiness = (nodes: TwoNodes): string =>
-  checkForwarding(new Map([['orders', viewOf(nodes)]]))
+  checkTraffic(new Map([['orders', viewOf(nodes)]]))
     .map(({ status, message }) => `${status}: ${message}`)
     .join()
 
@@ -44,6 +44,18 @@ test('a direct write to the partition of another node is reported, and that of a
   match(readiness(nodes), /^WARNING: .* 0\.5\d* records\/s reached the source directly .* Move the remaining producers/)
   ok((viewOf(nodes).traffic?.directQuietMs ?? Number.NaN) <= 2000)
   await nodes.stop()
+})
+
+test('readiness names the unknown topics once, and then the latest direct write first', () => {
+  const quietFor = (directQuietMs: number) => ({
+    traffic: { directRecordsPerSecond: 0, forwardedRecordsPerSecond: 0, directQuietMs },
+  })
+  const unknown = { traffic: UNKNOWN_TRAFFIC }
+  const mirrors = new Map(Object.entries({ a: quietFor(900_000), b: unknown, c: quietFor(70_000), d: unknown }))
+  deepEqual(
+    checkTraffic(mirrors).map(({ subject }) => subject),
+    ['b, d', 'c', 'a'],
+  )
 })
 
 test('the traffic is unknown while a node is silent, and is observed again after a pause', async () => {

@@ -68,7 +68,7 @@ function resultOf(response: ProduceResponse['responses'][number]['partitionRespo
   return {
     kind: 'rejected',
     errorCode,
-    message: response.errorMessage ?? errorName(errorCode),
+    message: response.errorMessage ?? `The source rejected the forwarded records with ${errorName(errorCode)}.`,
     recordErrors: response.recordErrors.map(({ batchIndex, batchIndexErrorMessage }) => ({
       batchIndex,
       message: batchIndexErrorMessage ?? '',

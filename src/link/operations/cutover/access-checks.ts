@@ -28,11 +28,14 @@ const LINK_OPERATIONS: Readonly<Record<string, readonly string[]>> = {
   TRANSACTIONAL_ID: ['DESCRIBE'],
 }
 
+const FORWARDING_OPERATIONS: typeof LINK_OPERATIONS = { TOPIC: ['WRITE'], CLUSTER: ['IDEMPOTENT_WRITE'] }
+
 /** The link's own principals, which the destination does not need. One with other ACLs may serve an application too. */
 async function linkOnlyPrincipals(link: CutoverLink, acls: readonly AclBinding[]): Promise<Set<string>> {
   const principals = new Set((await link.source.admin.ownUserNames()).map(user => `User:${user}`))
+  const tables = link.forwarding ? [LINK_OPERATIONS, FORWARDING_OPERATIONS] : [LINK_OPERATIONS]
   for (const { principal, resourceType, operation } of acls)
-    if (!LINK_OPERATIONS[aclResourceTypes[resourceType] ?? '']?.includes(aclOperations[operation] ?? ''))
+    if (!tables.some(used => used[aclResourceTypes[resourceType] ?? '']?.includes(aclOperations[operation] ?? '')))
       principals.delete(principal)
   return principals
 }

@@ -1,32 +1,53 @@
-/** The readiness check of a link that forwards produce requests: which producers have not moved yet. */
+/** The readiness check of a link that forwards produce requests: whether producers can move, and which have not. */
+import { unwritableOf } from '../../../core/cluster-metadata.ts'
+import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { MirrorView } from '../../api/engine-api.ts'
-import { finding } from './cutover-link.ts'
+import { grantHint } from '../../remote/topics/grant-hint.ts'
+import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
 
 const UNKNOWN =
   'It is not known whether producers still write to the source directly. ' +
   'The mirror must be caught up, and observed for 10 s.'
+const UNWRITABLE = `The source rejects forwarded records. ${grantHint('WRITE on the source topics')}`
 
 type Mirrors = ReadonlyMap<string, Pick<MirrorView, 'traffic'> | undefined>
 
-/** `risks` are the destination's reasons why forwarded producers could get errors that they do not retry. */
-export const checkForwarding = (mirrors: Mirrors, risks: readonly string[] = []): Finding[] => [
-  ...risks.map(risk => finding('WARNING', 'destination', risk)),
-  ...checkTraffic(mirrors),
-]
+export async function checkForwarding(link: CutoverLink, mirrors: Mirrors): Promise<Finding[]> {
+  const risks = link.destination.fence?.forwarding?.risks() ?? []
+  const unwritable = unwritableOf(await link.source.describeTopics(sourceTopicsOf(link), link.signal)) ?? []
+  return [
+    ...risks.map(risk => finding('WARNING', 'destination', risk)),
+    ...warningAbout(unwritable, UNWRITABLE),
+    ...checkTraffic(mirrors),
+  ]
+}
 
-function checkTraffic(mirrors: Mirrors): Finding[] {
-  return [...mirrors].flatMap(([topic, view]) => {
+/** The latest direct write comes first, because a report may show only its first findings. */
+export function checkTraffic(mirrors: Mirrors): Finding[] {
+  const unknown: string[] = []
+  const known = [...mirrors].flatMap(([topic, view]) => {
     if (!view?.traffic) return []
     const { directRecordsPerSecond: direct, forwardedRecordsPerSecond: forwarded, directQuietMs } = view.traffic
-    if (direct === null || forwarded === null || directQuietMs === null) return finding('WARNING', topic, UNKNOWN)
-    const quiet = `No direct write for at least ${Math.floor(directQuietMs / 1000)} s.`
-    if (direct === 0) return finding('INFO', topic, `${forwarded} records/s are forwarded. ${quiet}`)
-    return finding(
-      'WARNING',
-      topic,
-      `In the last minute, ${direct} records/s reached the source directly and ${forwarded} were forwarded. ` +
-        (directQuietMs >= 10_000 ? quiet : 'Move the remaining producers to this cluster.'),
-    )
+    if (direct !== null && forwarded !== null && directQuietMs !== null)
+      return { topic, direct, forwarded, directQuietMs }
+    unknown.push(topic)
+    return []
   })
+  const findings = known
+    .sort((a, b) => a.directQuietMs - b.directQuietMs)
+    .map(({ topic, direct, forwarded, directQuietMs }) => {
+      const quiet = `No direct write for at least ${Math.floor(directQuietMs / 1000)} s.`
+      if (direct === 0) return finding('INFO', topic, `${forwarded} records/s are forwarded. ${quiet}`)
+      return finding(
+        'WARNING',
+        topic,
+        `Recently, ${direct} records/s reached the source directly and ${forwarded} were forwarded. ` +
+          (directQuietMs >= 10_000 ? quiet : 'Move the remaining producers to this cluster.'),
+      )
+    })
+  return [...warningAbout(unknown, UNKNOWN), ...findings]
 }
+
+const warningAbout = (topics: readonly string[], message: string): Finding[] =>
+  topics.length > 0 ? [finding('WARNING', listed(topics), message)] : []

@@ -82,13 +82,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
         blocks && request.quietPeriodMs === undefined && rows.some(row => row.sourceLastWriteAgeMs !== undefined)
       return [...checkProducers(rows), ...checkQuietPeriod(link, limits, mayShrink)]
     }),
-    ...(link.forwarding
-      ? [
-          run('forwarding', 'WARNING', async () =>
-            checkForwarding(link.mirrorViews, link.destination.fence?.forwarding?.risks()),
-          ),
-        ]
-      : []),
+    ...(link.forwarding ? [run('forwarding', 'WARNING', () => checkForwarding(link, link.mirrorViews))] : []),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
       const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
       return [...checkUnsyncable(link, rows), ...atSource]
