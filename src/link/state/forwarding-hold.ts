@@ -11,9 +11,16 @@ const HOLDING: ReadonlySet<CutoverRecord['state']> = new Set(['BLOCKING', 'DRAIN
 
 /** True while a mirror is becoming writable. A held request then goes to the promoted topic, or to the source again. */
 export function holdsForwarding(desired: Pick<DesiredState, 'link'>, mirror: MirrorRecord): boolean {
-  const { state, stopping, linkId, mirrorTopic } = mirror
+  const { state, stopping } = mirror
   if (state === 'STOPPED') return false
-  if (stopping || state === 'PENDING_STOPPED' || state === 'PENDING_SYNCHRONIZE') return true
+  if (stopping || state === 'PENDING_SYNCHRONIZE') return true
+  return (state === 'PENDING_STOPPED' && !forwardsWhileWaiting(mirror)) || cutoverHolds(desired, mirror)
+}
+
+/** True if the mirror's promote has released the requests, because it cannot complete yet. */
+export const forwardsWhileWaiting = ({ promoteHold }: MirrorRecord): boolean => promoteHold?.isHeld === false
+
+export function cutoverHolds(desired: Pick<DesiredState, 'link'>, { linkId, mirrorTopic }: MirrorRecord): boolean {
   const cutover = desired.link(linkId)?.cutover
   if (!cutover || !HOLDING.has(cutover.state)) return false
   return cutover.topics.some(topic => topic.mirrorTopic === mirrorTopic)

@@ -97,9 +97,10 @@ export function withHistory(record: MirrorRecord, change: Omit<StateChange, 'sta
 function entered(record: MirrorRecord, state: MirrorTopicState, detail: TransitionDetail): MirrorRecord | undefined {
   if (state === 'none') return undefined
   const { event, reason, timeMs } = detail
-  const { fence: _removed, operatorAcls: _merged, ...unfenced } = record
+  const { promoteHold: _ended, ...kept } = record
+  const { fence: _removed, operatorAcls: _merged, ...unfenced } = kept
   return {
-    ...(state === 'STOPPED' ? unfenced : record),
+    ...(state === 'STOPPED' ? unfenced : kept),
     state,
     stateEpoch: record.stateEpoch + 1,
     stateTimeMs: timeMs,

@@ -88,6 +88,66 @@ test('a recent direct write or commit keeps the quiet period, and a rollback rel
   }
 })
 
+type Fixture = Awaited<ReturnType<typeof setUp>>['fixture']
+
+/** Each begins a blocker, and returns the function that ends it. */
+const blockers = {
+  'an open transaction': ({ source }: Fixture) => {
+    const partition = source.topics.get('orders')?.partitions[1]
+    ok(partition)
+    partition.openSince = 0
+    return () => (partition.openSince = undefined)
+  },
+  'an unreadable group': (fixture: Fixture) => {
+    commitAtSource(fixture, 'billing', { 'orders/0': 1 })
+    fixture.source.offlineGroups.add('billing')
+    return () => fixture.source.offlineGroups.clear()
+  },
+  lag: ({ source }: Fixture) => {
+    const { deliver } = source
+    source.deliver = async () => {}
+    source.topics.get('orders')?.partitions[1]?.append(batchAt(4, 1))
+    return () => (source.deliver = deliver)
+  },
+}
+
+for (const [name, block] of Object.entries(blockers))
+  test(`a promote that waits for ${name} forwards meanwhile, and then leaves no record behind`, async () => {
+    const { fixture, engine, run, isHeld } = await setUp()
+    const unblock = block(fixture)
+    await engine.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false })
+    ok((await run(4)) <= 3750)
+    equal(await run(8), 0)
+    deepEqual([engine.describeMirror('west', 'orders').status, isHeld()], ['PENDING_STOPPED', false])
+    unblock()
+    ok((await run(3)) <= 1000)
+    const { status, stopPoints } = engine.describeMirror('west', 'orders')
+    const ends = fixture.source.topics.get('orders')?.partitions.map(({ highWatermark }) => highWatermark)
+    deepEqual([status, stopPoints.map(({ stopOffset }) => stopOffset)], ['STOPPED', ends])
+  })
+
+test('a waiting promote forwards after a restart too, and drains again before it decides', async t => {
+  const { fixture, engine: first, run } = await setUp()
+  const unblock = blockers['an open transaction'](fixture)
+  await first.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false })
+  await run(8)
+  const engine = await fixture.start()
+  const route = () => engine.forwarding.route(fixture.cluster.topicNamed('orders')?.topicId ?? '')?.kind
+  const wait = async () => {
+    for (let tick = 0; tick < 8; tick++) await fixture.mirrorAll(1).then(() => fixture.clock.advance(250))
+  }
+  await wait()
+  equal(route(), 'open')
+  const inFlight = Promise.withResolvers<void>()
+  t.mock.method(engine.forwarding, 'drain', () => inFlight.promise)
+  unblock()
+  await wait()
+  deepEqual([route(), engine.describeMirror('west', 'orders').stopPoints], ['held', []])
+  inFlight.resolve()
+  await wait()
+  equal(engine.describeMirror('west', 'orders').status, 'STOPPED')
+})
+
 test('the block and the promote wait for forwarded writes in flight', async t => {
   for (const action of ['cutover', 'promote']) {
     const { fixture, engine, run, forward, isHeld } = await setUp()

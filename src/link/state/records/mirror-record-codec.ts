@@ -1,6 +1,6 @@
 /** Encodes and decodes mirror records for the record codec. */
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, bool, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
+import { array, bool, float64, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
 import { type Infer, message } from '../../../protocol/schema/message.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import type { MirrorRecord } from './mirror-record.ts'
@@ -87,6 +87,7 @@ const table = message({
     ),
     fence: string({ tag: 0 }),
     operatorAcls: list(string, { tag: 1 }),
+    promoteHolds: array(struct({ isHeld: bool(), sinceMs: float64() }), { tag: 2 }),
   },
 })
 
@@ -129,6 +130,7 @@ export function encodeMirrorRecord(record: MirrorRecord): Buffer {
       reversal: reversals(record),
       fence: record.fence ?? '',
       operatorAcls: [...(record.operatorAcls ?? [])],
+      promoteHolds: record.promoteHold ? [record.promoteHold] : [],
     },
     mirrorRecordVersion,
   )
@@ -180,6 +182,7 @@ export function decodeMirrorRecord(
     trueConfigs: new Map(value.trueConfigs.map(({ key: name, value: text }) => [name, text])),
     ...fence(value),
     ...operatorAcls(value),
+    ...(value.promoteHolds[0] && { promoteHold: value.promoteHolds[0] }),
   }
 }
 

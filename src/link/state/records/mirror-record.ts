@@ -181,6 +181,8 @@ export interface MirrorRecord {
   readonly fence?: 'changing' | 'forwarding'
   /** The ACLs of the standard fence that existed before it. Enabling produce forwarding must not delete them. */
   readonly operatorAcls?: readonly FenceAcl[]
+  /** Whether a pending promote holds forwarded requests. Absent until it first releases them, which means held. */
+  readonly promoteHold?: { readonly isHeld: boolean; readonly sinceMs: number }
   readonly history: readonly StateChange[]
 }
 

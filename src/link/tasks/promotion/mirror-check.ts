@@ -17,6 +17,8 @@ export interface MirrorCheck {
   readonly highWatermarks: ReadonlyMap<number, number>
   /** What each partition waits for. An entry is undefined if it has caught up and no transaction is open. */
   readonly waiting: readonly (string | undefined)[]
+  /** True if a partition waits for more than records. */
+  readonly isBlocked: boolean
   /** Set if the source topic has partitions that the mirror lacks. */
   readonly missing?: string
   readonly warnings: readonly string[]
@@ -46,6 +48,7 @@ export async function checkMirror(
       logs,
       highWatermarks,
       waiting: logs.map(() => 'the source topic was deleted and recreated'),
+      isBlocked: true,
       warnings: [],
     }
   const open = partitions.filter(partition => (lastStable.get(partition) ?? -1) < (highWatermarks.get(partition) ?? -1))
@@ -60,10 +63,12 @@ export async function checkMirror(
       : undefined
     return waitingFor(log, there, destination.appender.isolation) ?? unchecked ?? blockers.get(partition)
   })
+  const isBlocked =
+    open.length > 0 || blockers.size > 0 || partitions.some(partition => hasUncheckedGaps(desired, record, partition))
   const missing = missingPartitions(record, topic?.partitions.length ?? 0)
-  if (missing === undefined) return { record, logs, highWatermarks, waiting, warnings }
+  if (missing === undefined) return { record, logs, highWatermarks, waiting, isBlocked, warnings }
   const warning = `The mirror must first create and fetch ${missing}.`
-  return { record, logs, highWatermarks, waiting, missing, warnings: [warning, ...warnings] }
+  return { record, logs, highWatermarks, waiting, isBlocked, missing, warnings: [warning, ...warnings] }
 }
 
 /** Names the producer of each partition's oldest open transaction. This is best effort, and never fails the check. */

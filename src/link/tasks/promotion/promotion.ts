@@ -9,12 +9,14 @@ import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
 import type { HeldNodes } from '../../mirror/other-nodes.ts'
 import type { SourceCluster } from '../../ports/index.ts'
+import { forwardsWhileWaiting } from '../../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import { drainForwarding } from './drain-forwarding.ts'
 import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { checkMirror, type MirrorCheck } from './mirror-check.ts'
+import { holdAgain, isNearlyCaughtUp, releaseIfOverdue } from './promote-hold.ts'
 import { type PromotionUnit, promotionUnits } from './promotion-units.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock' | 'forwarding'>
@@ -36,13 +38,29 @@ export interface PromotionParts extends Parts, FinalSyncParts {
 export async function promoteReady(parts: PromotionParts): Promise<void> {
   const units = promotionUnits(parts.desired.mirrorsOf(parts.link.linkId))
   const phases = new Phases(parts.clock)
+  const rehearsals = new Phases(parts.clock)
   await mapAll(units, async unit => {
     try {
-      await phases.run(phase => promoteUnit(parts, unit, phase))
+      const isReleased = unit.records.some(forwardsWhileWaiting)
+      if (!isReleased || (await rehearsals.run(phase => holdIfReady(parts, unit, phase))))
+        await phases.run(phase => promoteUnit(parts, unit, phase))
     } catch (error) {
       for (const record of unit.records) report(parts, record, { waiting: [], errors: [taskErrorOf(error)] })
     }
+    await releaseIfOverdue(parts, unit.records)
   })
+}
+
+/** Tries the steps of a promote while writes are still forwarded. Resolves to true if it has held them. */
+async function holdIfReady(parts: PromotionParts, { records, blockedBy }: PromotionUnit, phase: Phase) {
+  const checks = await mapAll(records, record => checkMirror(parts, record, requested(parts)))
+  if (blockedBy !== undefined || !(await isNearlyCaughtUp(parts, checks, parts.signal))) {
+    reportAll(parts, checks, blockedBy)
+    return false
+  }
+  const errors = await phase.once(syncUnits, parts, records)
+  for (const record of records) report(parts, record, { waiting: [], errors })
+  return errors.length === 0 && (await holdAgain(parts, records))
 }
 
 async function promoteUnit(parts: PromotionParts, { records, blockedBy }: PromotionUnit, phase: Phase): Promise<void> {
@@ -127,6 +145,8 @@ async function decide(
     record => {
       const check = byTopic.get(record.topicId)
       if (!check || record.state !== 'PENDING_STOPPED' || record.stopping) return undefined
+      // The check says nothing about a write that is forwarded after it.
+      if (forwardsWhileWaiting(record)) return undefined
       if (record.startOffsets.length !== check.logs.length) return undefined
       // A newer request has added this mirror to a larger unit, which this round has not checked.
       if (record.together.some(topic => !known.has(topic))) return undefined
