@@ -39,7 +39,7 @@ export interface MirrorActionRow {
 
 /** A running consumer validates its position against leader epochs, and a mirror's differ from its source's. */
 export const RESTART_CLIENTS =
-  'Restart the clients against this cluster. ' +
+  'Restart the clients against this cluster if they still use the source. Those that have moved keep running. ' +
   'A running consumer that is only redirected, for example through DNS, can skip or repeat records.'
 
 /** An active mirror shows its link's problem as its status. */
