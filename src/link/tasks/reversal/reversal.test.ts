@@ -38,14 +38,23 @@ const statusOf = (latest: SourceStatusView, newest: SourceStatusView) =>
   ({ latest, recent: async () => latest, newest: async () => newest }) as unknown as SourceStatus
 
 test('it is asked anew whether the source is still closed; without an answer nothing is taken over', async () => {
-  const checks: MirrorCheck[] = [{ record, logs, waiting: [undefined], highWatermarks: new Map(), warnings: [] }]
+  const checks: MirrorCheck[] = [
+    { record, logs, waiting: [undefined], highWatermarks: new Map(), isBlocked: false, warnings: [] },
+  ]
   equal(await confirmsReversals(statusOf(view(), view()), checks), true)
   equal(await confirmsReversals(statusOf(view(), view({ withdrawn: true })), checks), false)
   // What was read before an outage may not hold any more.
   const failed: SourceStatusView = { kind: 'failed', error: new Error('cut'), contents: new StatusContents() }
   equal(await confirmsReversals(statusOf(view(), failed), checks), false)
   const promoted: MirrorCheck[] = [
-    { record: sampleMirror({ reversal: undefined }), logs, waiting: [], highWatermarks: new Map(), warnings: [] },
+    {
+      record: sampleMirror({ reversal: undefined }),
+      logs,
+      waiting: [],
+      highWatermarks: new Map(),
+      isBlocked: false,
+      warnings: [],
+    },
   ]
   equal(await confirmsReversals(statusOf(failed, failed), promoted), true)
 })
