@@ -120,13 +120,15 @@ test("a failover aborts the source's open transactions, but none that a client h
 
 test('a missing standby and a missing listener are risks', async () => {
   const { cluster, fence } = await fixture()
-  deepEqual(fence.forwarding.risks(), [])
+  deepEqual(fence.forwarding.risks([topicId]), [])
+  Object.assign(cluster.topics.get('orders')?.[0] ?? {}, { isr: [1001, 1, 2] })
+  match(fence.forwarding.risks([topicId]).join(), /^No standby is in sync for orders\./)
   cluster.brokers.delete(1002)
-  match(fence.forwarding.risks().join(), /no standby node/)
+  match(fence.forwarding.risks([topicId]).join(), /no standby node/)
   const broker = javaBroker(1)
   const external = { name: 'EXTERNAL', host: 'broker', port: 9094, securityProtocol: 0 }
   cluster.brokers.set(1, { ...broker, listeners: new Map([...broker.listeners, [external.name, external]]) })
-  match(fence.forwarding.risks().join(), /Node 1001 lacks the listener EXTERNAL /)
+  match(fence.forwarding.risks([topicId]).join(), /Node 1001 lacks the listener EXTERNAL /)
 })
 
 test('a partition is led behind the fence only while a Kafka broker leads and the size limit is set', async () => {

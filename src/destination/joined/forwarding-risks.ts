@@ -1,15 +1,26 @@
 /** Finds what keeps the producers of a link that forwards from running through the failure of a node. Pure. */
+import { listed } from '../../core/listed.ts'
+import type { Uuid } from '../../core/uuid.ts'
 import { javaBrokers, lockstepNodes } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import { usableLockstepNodes } from '../../metadata/placement/usable-brokers.ts'
+import { lockstepReplicas, usableLockstepNodes } from '../../metadata/placement/usable-brokers.ts'
 
-export function forwardingRisks(image: MetadataImage): string[] {
+export function forwardingRisks(image: MetadataImage, mirrors: readonly Uuid[]): string[] {
   const risks: string[] = []
+  const withoutStandby = mirrors
+    .flatMap(topicId => image.topics.get(topicId) ?? [])
+    .filter(({ partitions }) => partitions.some(({ isr }) => lockstepReplicas(image, isr).length < 2))
+    .map(({ name }) => name)
   if (usableLockstepNodes(image).length < 2)
     risks.push(
       'Produce forwarding has no standby node. While the only Lockstep node is down or restarts, a Kafka broker ' +
         'leads the mirrors and rejects records with MESSAGE_TOO_LARGE, which producers do not retry. ' +
         'Start a second node before you move producers.',
+    )
+  else if (withoutStandby.length > 0)
+    risks.push(
+      `No standby is in sync for ${listed(withoutStandby)}. If the leading node stops, forwarded producers get ` +
+        'MESSAGE_TOO_LARGE, which they do not retry. Wait until a second node has copied these mirrors.',
     )
   const ofBrokers = new Set(javaBrokers(image).flatMap(({ listeners }) => [...listeners.keys()]))
   for (const { brokerId } of lockstepNodes(image)) {

@@ -66,7 +66,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   readonly overriddenConfigs: ReadonlySet<string> = new Set(fenceConfigs.keys())
   readonly forwarding: ForwardingFence = {
     overriddenConfigs: new Set(forwardingConfigs.keys()),
-    risks: () => forwardingRisks(this.#options.controller.image),
+    risks: mirrors => forwardingRisks(this.#options.controller.image, mirrors),
     presentAcls: topic => fenceAclsOf(this.#options.controller.image, topic, this.#options.security).map(nameOf),
   }
   readonly #options: JoinedFenceOptions

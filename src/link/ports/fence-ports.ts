@@ -15,8 +15,8 @@ export type FenceAcl = 'allow' | 'deny'
 export interface ForwardingFence {
   /** The topic configs that it overrides in addition to those of the standard fence. */
   readonly overriddenConfigs: ReadonlySet<string>
-  /** Why forwarded producers could get errors that they do not retry, each with its remedy. */
-  risks(): readonly string[]
+  /** Why the forwarded producers of these mirrors could get errors that they do not retry, each with its remedy. */
+  risks(topicIds: readonly Uuid[]): readonly string[]
   /** The entries that exist for this topic name, whether or not a fence has created them. */
   presentAcls(topic: string): readonly FenceAcl[]
 }

@@ -14,7 +14,7 @@ const UNWRITABLE = `The source rejects forwarded records. ${grantHint('WRITE on 
 type Mirrors = ReadonlyMap<string, Pick<MirrorView, 'traffic'> | undefined>
 
 export async function checkForwarding(link: CutoverLink, mirrors: Mirrors): Promise<Finding[]> {
-  const risks = link.destination.fence?.forwarding?.risks() ?? []
+  const risks = link.destination.fence?.forwarding?.risks(link.mirrors.map(({ topicId }) => topicId)) ?? []
   const unwritable = unwritableOf(await link.source.describeTopics(sourceTopicsOf(link), link.signal)) ?? []
   return [
     ...risks.map(risk => finding('WARNING', 'destination', risk)),

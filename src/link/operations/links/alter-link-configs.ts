@@ -44,12 +44,13 @@ export async function alterLinkConfigs(
 function decided(
   link: LinkRecord,
   changes: readonly LinkConfigChange[],
-  { secrets, destination }: Pick<OperationContext, 'secrets' | 'destination'>,
+  { secrets, destination, desired }: Pick<OperationContext, 'secrets' | 'destination' | 'desired'>,
 ): AlteredConfigs {
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const altered = alterConfigs(new LinkConfigs(link.configs), changes, secrets)
   assertSupported(destination, altered.configs)
-  const more = [...checkSchemaChanges(link, altered.configs), ...forwardingWarnings(destination, altered.configs)]
+  const ofForwarding = forwardingWarnings(destination, altered.configs, desired.mirrorsOf(link.linkId))
+  const more = [...checkSchemaChanges(link, altered.configs), ...ofForwarding]
   return { ...altered, warnings: [...altered.warnings, ...more] }
 }
 
