@@ -424,6 +424,8 @@ export interface StrandedView {
     readonly endOffset: number
   }[]
   readonly checkedTimeMs: number
+  /** True if the link forwards, so that producers may have written the same records to this cluster. */
+  readonly mayBeRetried: boolean
 }
 
 /** The offset of one group in one partition of a topic that is mirrored, as the group offset sync sees it. */

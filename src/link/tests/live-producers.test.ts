@@ -1,6 +1,7 @@
 /** A promote warns of recent writes, and records that reach the old source afterwards are reported as stranded. */
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { batchAt, type EngineFixture } from '../fakes/engine-fixture.ts'
 import { mirroring, round } from '../fakes/groups-fixture.ts'
 import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
@@ -49,6 +50,18 @@ test('stranded records are counted in old and new partitions, through a restart 
   const { warnings } = await fixture.engine.deleteLink('west', { force: false, validateOnly: true })
   match(warnings.join(), /Records of orders are stranded at the source/)
   await fixture.engine.stop()
+})
+
+test('the advice to copy stranded records names those that forwarded producers have retried', async () => {
+  for (const forwards of [true, false]) {
+    const fixture = await mirroring({ [FORWARDING_KEY]: String(forwards) })
+    await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+    write(fixture, 0, batchAt(10, 1))
+    await round(fixture)
+    const [reason] = fixture.engine.describeMirror('west', 'orders').health.reasons
+    deepEqual([reason?.code, /have retried them/.test(reason?.message ?? '')], ['STRANDED_RECORDS', forwards])
+    await fixture.engine.stop()
+  }
 })
 
 test('deleting the source topic clears the count, and a producer that recreates it strands every record', async () => {

@@ -1,5 +1,7 @@
 /** Decides the health of a mirror for REST, the CLI, the web UI, events, metrics and dry runs. Pure. */
+
 import { listed } from '../../core/listed.ts'
+import { RETRIED_RECORDS } from '../../core/produce-forwarding.ts'
 import { type HealthCode, type HealthReason, healthCodes, type MirrorHealth } from '../api/health-api.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
 import type { BrokerReplica, PartitionReplicas, RateLimit } from '../ports/index.ts'
@@ -40,6 +42,7 @@ export interface MirrorFacts {
   readonly tombstoneRisk?: string | undefined
   readonly fillerWarning?: string | undefined
   readonly strandedRecords?: number | undefined
+  readonly mayBeRetried?: boolean | undefined
 }
 
 type Finding = readonly [HealthCode, string]
@@ -74,7 +77,8 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
     yield [
       'STRANDED_RECORDS',
       `the old source has ${counted(strandedRecords, 'record')} that this cluster lacks. ` +
-        'Move the remaining producers to this cluster, then copy the records',
+        'Move the remaining producers to this cluster, then copy the records' +
+        (facts.mayBeRetried ? `. ${RETRIED_RECORDS}` : ''),
     ]
   if (activity === 'stopped') return
   if (facts.failure !== undefined) yield ['MIRROR_FAILED', facts.failure]

@@ -48,6 +48,7 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
     stranded: mirror.stranded && {
       records: mirror.stranded.records,
       checked_time_ms: mirror.stranded.checkedTimeMs,
+      ...(mirror.stranded.mayBeRetried && { may_be_retried: true }),
       partitions: mirror.stranded.partitions.map(({ partition, startOffset, endOffset }) => ({
         partition,
         start_offset: startOffset,

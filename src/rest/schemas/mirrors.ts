@@ -107,6 +107,8 @@ export const MirrorData = item('KafkaMirrorData', {
       /** A count of offsets, which includes transaction markers. */
       records: Type.Integer(),
       checked_time_ms: Type.Integer(),
+      /** Present if the link forwards: producers have retried the records that were in flight at a failover. */
+      may_be_retried: Type.Optional(Type.Boolean()),
       /** The end offset is exclusive. */
       partitions: Type.Array(
         Type.Object({ partition: Type.Integer(), start_offset: Type.Integer(), end_offset: Type.Integer() }),

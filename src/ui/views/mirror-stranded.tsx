@@ -1,4 +1,5 @@
 /** Warns of records that only the old source of a stopped mirror has. */
+import { RETRIED_RECORDS } from '../../core/produce-forwarding.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Notice } from '../parts/notice.tsx'
@@ -21,6 +22,7 @@ export function MirrorStranded({ mirror: { stranded } }: { readonly mirror: Mirr
       {partitions.length > PARTITIONS_SHOWN
         ? `and ${counted(partitions.length - PARTITIONS_SHOWN, 'more partition')}`
         : null}
+      {stranded.may_be_retried ? <div>{RETRIED_RECORDS}.</div> : null}
     </Notice>
   )
 }

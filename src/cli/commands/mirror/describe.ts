@@ -1,5 +1,6 @@
 /** `lockstep mirror describe` */
 
+import { RETRIED_RECORDS } from '../../../core/produce-forwarding.ts'
 import { mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { trafficText } from '../../../rest/schemas/traffic-text.ts'
@@ -111,6 +112,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
     )
     for (const range of partitions)
       context.terminal.out(`  Partition ${range.partition}: ${range.start_offset} to ${range.end_offset - 1}\n`)
+    if (mirror.stranded.may_be_retried) note(`${RETRIED_RECORDS}.`)
   }
   if (mirror.reversal) note(reversalText(mirror.reversal))
   note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)

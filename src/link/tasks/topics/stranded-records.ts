@@ -6,6 +6,7 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { StrandedView } from '../../api/engine-api.ts'
 import type { TaskError } from '../../api/statuses.ts'
+import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { SourceCluster, SourceTopic } from '../../ports/index.ts'
 import { isOutage } from '../../remote/status/source-chain.ts'
@@ -102,11 +103,12 @@ export class StrandedRecords {
   }
 
   #record(mirror: MirrorRecord, partitions: StrandedView['partitions']): void {
-    const { clock, logger } = this.#parts
+    const { desired, clock, logger } = this.#parts
     const records = partitions.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0)
     if (records > 0 && !this.of(mirror)?.records)
       logger.warn('records are stranded at the source of a stopped mirror', { topic: mirror.mirrorTopic, records })
-    this.#found.set(stopKey(mirror), { records, partitions, checkedTimeMs: clock.nowMs() })
+    const mayBeRetried = forwardsProduce(desired.link(this.#linkId)?.configs)
+    this.#found.set(stopKey(mirror), { records, partitions, checkedTimeMs: clock.nowMs(), mayBeRetried })
   }
 }
 
