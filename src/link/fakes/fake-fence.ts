@@ -35,6 +35,8 @@ export class FakeFence {
   readonly forwarding = new Set<Uuid>()
   /** The entries that look like the standard fence's, by topic name. Only a change of the fence updates them. */
   readonly acls = new Map<string, readonly FenceAcl[]>()
+  /** How many of the next changes of the fence fail. */
+  failingChanges = 0
   forwardingRisks: readonly string[] = []
   /** What is in the way of a release, by partition. */
   readonly blockers = new Map<number, string>()
@@ -106,6 +108,7 @@ export class FakeFence {
       },
       change: ({ topicId, kind, configs, keptAcls }) =>
         process.effect('change fence', () => {
+          if (this.failingChanges-- > 0) throw new Error('the controller does not respond')
           const name = this.#topics.get(topicId)?.name ?? ''
           const kept = this.acls.get(name)?.filter(acl => keptAcls.includes(acl)) ?? []
           this.acls.set(name, kind === 'forwarding' ? kept : ['allow', 'deny'])

@@ -88,6 +88,21 @@ test("an operator's DENY outlasts the fence's equal entry, until the operator de
   await fixture.engine.stop()
 })
 
+test('a change that fails is retried with a backoff, and no rates invite producers meanwhile', async () => {
+  const { fixture, forward } = await mirrored({})
+  const rateAfter = async (ms: number) => {
+    await fixture.clock.advance(ms)
+    await fixture.settle()
+    return fixture.engine.describeMirror('west', 'orders').traffic?.forwardedRecordsPerSecond
+  }
+  fixture.cluster.fence.failingChanges = 50
+  await forward(true)
+  equal(await rateAfter(12_000), null)
+  fixture.cluster.fence.failingChanges = 0
+  equal(await rateAfter(12_000), 0)
+  await fixture.engine.stop()
+})
+
 test("ACL sync brings a producer's WRITE grant while the link forwards", async () => {
   const filters = '{"aclFilters":[{"resourceFilter":{"resourceType":"topic"}}]}'
   const { fixture } = await mirrored({ ...FORWARDS, 'acl.sync.enable': 'true', 'acl.filters': filters })

@@ -11,6 +11,8 @@ export function produceTraffic(
   { runtime, topic, partitions }: Live = liveOf(context, record),
 ): ProduceTraffic | undefined {
   if (!forwardsProduce(runtime?.configs.overrides) || record.state === 'STOPPED') return undefined
+  // Operators move producers once rates are shown, and the standard fence would still deny them.
+  if (context.destination.fence?.forwarding && record.fence !== 'forwarding') return UNKNOWN_TRAFFIC
   // A producer may write to a source partition that the mirror lacks.
   if (!isFollowing(record) || (topic?.sourcePartitions ?? 0) > partitions.length) return UNKNOWN_TRAFFIC
   return sumTraffic(partitions.map(({ report }) => report?.traffic ?? UNKNOWN_TRAFFIC))

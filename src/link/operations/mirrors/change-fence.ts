@@ -35,13 +35,15 @@ export async function changeFence(context: Context, id: MirrorId): Promise<void>
     const kind = record && wantedFence(context, record)
     if (!record || !kind) return
     const { topicId, mirrorTopic } = record
-    const { trueConfigs: configs, operatorAcls: ofOperator = [] } = await changes.update(record, now => {
+    const begin = (now: MirrorRecord): MirrorRecord => {
       const intended = now.fence === undefined ? topicConfigs.keptOf(topicId, keys) : []
       const operatorAcls = operatorAclsOf(desired, destination.fence, mirrorTopic)
       return { ...now, fence: 'changing', operatorAcls, trueConfigs: new Map([...now.trueConfigs, ...intended]) }
-    })
-    const keptAcls = [...ofOperator, ...syncedFenceAcls(desired, mirrorTopic)]
-    await admin().fence?.change?.({ topicId, kind, configs, keptAcls })
+    }
+    // Each write wakes the reconciler, so a retry that wrote again would skip its backoff and flood the state topic.
+    const changing = record.fence === 'changing' ? record : await changes.update(record, begin)
+    const keptAcls = [...(changing.operatorAcls ?? []), ...syncedFenceAcls(desired, mirrorTopic)]
+    await admin().fence?.change?.({ topicId, kind, configs: changing.trueConfigs, keptAcls })
     await changes.update(record, ({ fence: _changing, ...now }) =>
       kind === 'forwarding'
         ? { ...now, fence: kind }
