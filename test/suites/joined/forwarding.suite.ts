@@ -14,6 +14,7 @@ import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ForwardingLoad, readNumbered } from '../../support/forwarding/forwarding-load.ts'
 import { type ForwardingSite, startForwardingSite } from '../../support/forwarding/forwarding-site.ts'
+import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { installedPackage } from '../../support/installed-package.ts'
 import { siteDefaults } from '../../support/kafka/cluster.ts'
 import { Opened } from '../../support/opened.ts'
@@ -27,7 +28,8 @@ const MIGRATED = 'migrated'
 const FAILED_OVER = 'failed-over'
 /** The load does not write to this mirror. */
 const GUARDED = 'guarded'
-const TOPICS = [MIGRATED, FAILED_OVER, GUARDED]
+const LOADED = [MIGRATED, FAILED_OVER]
+const TOPICS = [...LOADED, GUARDED]
 const DENY: Acl = ['TOPIC', GUARDED, 'LITERAL', 'User:*', '*', 'WRITE', 'DENY']
 const ONE_RECORD = { partition: 0, records: [{ key: 'single', value: '0' }] }
 
@@ -95,6 +97,27 @@ const cutoverIn = (state: string) =>
     return found
   })
 
+/** Sends a batch of a producer whose retries the test controls, and returns the error that the leader gives it. */
+const sendRaw = (topic: string, sequence: number) =>
+  eventually(async () => {
+    const leader = (await site.here.describe(topic)).partitions[0]?.leader ?? -1
+    const bootstrap = site.nodes[leader - 1001]?.bootstrap ?? site.cluster.node(leader).address
+    const { error } = await writeRaw({ bootstrap, auth: authOf('app') }, topic, { sequence })
+    match(error, /^(NONE|OUT_OF_ORDER_SEQUENCE_NUMBER)$/)
+    return error
+  })
+
+const rawRecords = async (topic: string) =>
+  (await readNumbered(site.here, topic))[0]?.filter(({ name }) => name === 'raw')
+
+/** The producer has sent the sequence numbers 0 to 6 through the mirror, and resends those that can be in flight. */
+async function assertRetriesAreRecognized(topic: string): Promise<void> {
+  const before = await rawRecords(topic)
+  for (const sequence of [2, 3, 4, 5, 6]) equal(await sendRaw(topic, sequence), 'NONE')
+  equal(await sendRaw(topic, 8), 'OUT_OF_ORDER_SEQUENCE_NUMBER')
+  deepEqual(await rawRecords(topic), before)
+}
+
 proof('a mirror rejects producers until its link forwards, and then has no fence ACL', async () => {
   await inSync(site.here, 5)
   await rejects(site.application.produce(GUARDED, { ...ONE_RECORD, idempotent: false }), /Authorization/)
@@ -125,10 +148,12 @@ proof('every client writes through the mirrors, beside a producer at the source'
   const place = { bootstrap: cluster.bootstrap, auth: authOf('app') }
   load = await ForwardingLoad.start(opened, {
     ...place,
-    topics: [MIGRATED, FAILED_OVER],
+    topics: LOADED,
     read: topic => readNumbered(here, topic),
   })
   await load.progress()
+  for (const topic of LOADED)
+    for (let sequence = 0; sequence < 7; sequence++) equal(await sendRaw(topic, sequence), 'NONE')
   const { first } = await there.produce(MIGRATED, ONE_RECORD)
   await load.check()
   const mirrored = await readNumbered(here, MIGRATED)
@@ -138,13 +163,25 @@ proof('every client writes through the mirrors, beside a producer at the source'
 })
 
 for (const index of [0, 1] as const)
-  proof(`the producers continue while node ${1001 + index} is killed, and when it leads again`, async () => {
-    await site.nodes[index].kill()
+  proof(`the producers continue when node ${1001 + index} dies with batches in flight, and leads again`, async () => {
+    const { source, nodes } = site
+    // The source stores these batches after the node's death, so the producers resend them through the standby.
+    for (const broker of source.nodes) broker.freeze()
+    await delay(1500)
+    await nodes[index].kill()
+    for (const broker of source.nodes) broker.thaw()
     await load.check()
-    await site.nodes[index].start()
+    await nodes[index].start()
     await inSync(site.here, 5)
     await load.check()
   })
+
+proof('the producers continue while a node is stopped and started', async () => {
+  await site.nodes[0].stop()
+  await site.nodes[0].start()
+  await inSync(site.here, 5)
+  await load.check()
+})
 
 proof("the producers continue when the source's leaders change", async () => {
   const { source, there } = site
@@ -152,7 +189,7 @@ proof("the producers continue when the source's leaders change", async () => {
   await load.check({ mayLoseAcksOne: true })
   await source.node(2).start()
   await inSync(there, 2)
-  for (const topic of [MIGRATED, FAILED_OVER]) await there.electLeaders(topic, 'preferred')
+  for (const topic of LOADED) await there.electLeaders(topic, 'preferred')
   await load.check({ mayLoseAcksOne: true })
 })
 
@@ -172,6 +209,7 @@ proof('the producers run through a cutover, and the topic gets its configs back'
   await beginCutover()
   equal((await cutoverIn('COMPLETED')).stranded_records, 0)
   await load.check()
+  await assertRetriesAreRecognized(MIGRATED)
   const { 'compression.type': compression, 'max.message.bytes': limit } = await configsAtBroker(MIGRATED)
   deepEqual([compression, limit], ['producer', siteDefaults['message.max.bytes']])
   for (const { replicas } of (await site.here.describe(MIGRATED)).partitions) deepEqual(replicas.toSorted(), [1, 2, 3])
@@ -183,11 +221,12 @@ proof('the producers run through the loss of the source, and a failover loses no
   await delay(3000)
   await site.link.failOver([FAILED_OVER])
   await load.check({ mayLoseAcksOne: true })
+  await assertRetriesAreRecognized(FAILED_OVER)
 })
 
 proof('the promoted topics are compacted, and the producers continue while the brokers restart', async () => {
   const { cluster, here } = site
-  for (const topic of [MIGRATED, FAILED_OVER]) {
+  for (const topic of LOADED) {
     const ends = (await here.describe(topic)).partitions.map(({ highWatermark }) => highWatermark)
     await here.alterConfigs(topic, {
       'cleanup.policy': 'compact',
@@ -206,11 +245,18 @@ proof('the promoted topics are compacted, and the producers continue while the b
     await broker.stop()
     await broker.start()
     await eventually(async () => {
-      for (const topic of [MIGRATED, FAILED_OVER])
-        for (const { isr } of (await here.describe(topic)).partitions) equal(isr.length, 3)
+      for (const topic of LOADED) for (const { isr } of (await here.describe(topic)).partitions) equal(isr.length, 3)
     })
   }
   await load.progress()
+  for (const topic of LOADED) {
+    const before = await rawRecords(topic)
+    // Kafka's snapshots keep only a producer's last batch.
+    equal(await sendRaw(topic, 6), 'NONE')
+    deepEqual(await rawRecords(topic), before)
+    equal(await sendRaw(topic, 7), 'NONE')
+    equal((await rawRecords(topic))?.at(-1)?.number, 7)
+  }
 })
 
 proof('with both nodes dead, a Kafka leader stores no record of any size, until the kill switch', async () => {

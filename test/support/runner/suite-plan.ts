@@ -82,6 +82,7 @@ export const ROTATING: readonly string[] = [
   'failover/migration-full',
   'failover/promote-joined',
   'failover/promote-kafka-3',
+  'joined/forwarding-kafka-3',
   'joined/joined-differential',
   'joined/joined-placement-kafka-3',
   'mirroring/incidents-kafka-3',
