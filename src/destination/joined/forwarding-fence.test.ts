@@ -18,7 +18,13 @@ const END = 10
 async function fixture() {
   const cluster = new FakeJoinedCluster([javaBroker(1), javaBroker(2), lockstepBroker(1001), lockstepBroker(1002)])
   cluster.addTopic('orders', [[1001, 1002, 1, 2]])
-  const state = { kind: 'standard' as FenceKind, replicated: END, isBehind: false, aborted: [] as number[] }
+  const state = {
+    kind: 'standard' as FenceKind,
+    replicated: END,
+    isBehind: false,
+    isSilent: false,
+    aborted: [] as number[],
+  }
   const clock = new ManualClock()
   const fence = new JoinedFence({
     ...{ brokerId: 1001, controller: cluster.controller, clock, logger: silentLogger },
@@ -28,7 +34,10 @@ async function fixture() {
     client: {
       highWatermark: async () => state.replicated,
       logEnd: async () => state.replicated,
-      topicConfig: async (_broker, _topic, key) => (key === 'max.message.bytes' && state.isBehind ? '78' : '2'),
+      async topicConfig(_broker, _topic, key) {
+        if (state.isSilent) await new Promise(() => {})
+        return key === 'max.message.bytes' && state.isBehind ? '78' : '2'
+      },
       deniesWrites: async () => cluster.acls.some(({ permissionType }) => permissionType === 2),
       producerStates: async () => [END - 1, END].map(transactionStart => ({ transactionStart }) as never),
       abortTransaction: async (_leader, { producer }) => void state.aborted.push(producer.transactionStart ?? -1),
@@ -140,4 +149,23 @@ test('a partition is led behind the fence only while a Kafka broker leads and th
   equal(isBehind(), true)
   await handOver()
   equal(isBehind(), false)
+})
+
+test('silent brokers cost a failover one wait for their config and one for the fence', async () => {
+  const { state, clock, change, handOver, leader } = await fixture()
+  await change('forwarding')
+  state.isSilent = true
+  const warnings: string[] = []
+  void handOver({ action: 'failover' }).then(texts => warnings.push(...texts))
+  for (const ms of [0, 11_000, 10_000, 100]) await clock.advance(ms)
+  equal(leader(), 1)
+  match(warnings.join(), /^broker 1 did not confirm/)
+})
+
+test('the dry run of a promote names silent brokers', async () => {
+  const { state, clock, fence } = await fixture()
+  state.isSilent = true
+  const failed = rejects(fence.preview(topicId, 'promote'), /no response from broker 1, 2 /)
+  await clock.advance(11_000)
+  await failed
 })

@@ -23,6 +23,12 @@ export interface HandOverPropagationOptions {
 }
 
 type BrokerStatus = 'applied' | 'behind' | { readonly error: string }
+
+export interface BrokerReport {
+  readonly id: number
+  readonly status: BrokerStatus
+}
+
 /** The brokers to wait for. They can change during the wait. */
 type BrokersOf = (topic: TopicImage) => readonly number[]
 
@@ -42,11 +48,15 @@ export class HandOverPropagation {
   /**
    * Rejects if a partition leader still reports the fence after the wait, because the topic is not writable then. Other
    * brokers that lag, and brokers that do not respond, must not block a failover, and become warnings.
+   * `silent` is the result of `waitFor`, for a fence without ACLs. Only the other leaders are then waited for.
    */
-  async wait(topicId: Uuid): Promise<string[]> {
+  async wait(topicId: Uuid, silent?: readonly BrokerReport[]): Promise<string[]> {
     const topic = this.#options.controller.image.topics.get(topicId)
     if (!topic) return []
-    const statuses = await this.#statuses(topic, current => this.#brokers(current))
+    const isPending = (id: number): boolean =>
+      !silent || (this.#leaders(topicId).has(id) && silent.every(report => report.id !== id))
+    const pending = await this.#statuses(topic, current => this.#brokers(current).filter(isPending))
+    const statuses = [...(silent ?? []), ...pending]
     const leaders = this.#leaders(topicId)
     const blocking = statuses.filter(({ id, status }) => status === 'behind' && leaders.has(id))
     if (blocking.length > 0) throw new Error(behindText(blocking.map(({ id }) => id).join(', ')))
@@ -57,12 +67,13 @@ export class HandOverPropagation {
     })
   }
 
-  /** Waits for the brokers that are about to lead. It never rejects, because `wait` follows and reports them. */
-  async waitFor(topic: TopicImage, leaders: readonly number[]): Promise<void> {
-    await this.#statuses(topic, () => this.#activeBrokers().filter(id => leaders.includes(id)))
+  /** Waits for the brokers that are about to lead, and resolves to those that did not respond. It never rejects. */
+  async waitFor(topic: TopicImage, leaders: readonly number[]): Promise<BrokerReport[]> {
+    const statuses = await this.#statuses(topic, () => this.#activeBrokers().filter(id => leaders.includes(id)))
+    return statuses.filter(({ status }) => typeof status === 'object')
   }
 
-  async #statuses(topic: TopicImage, brokersOf: BrokersOf): Promise<{ id: number; status: BrokerStatus }[]> {
+  async #statuses(topic: TopicImage, brokersOf: BrokersOf): Promise<BrokerReport[]> {
     const deadline = new AbortController()
     const timer = this.#options.clock.after(WAIT_MS, () =>
       deadline.abort(new Error(`no response within ${WAIT_MS} ms`)),

@@ -44,7 +44,7 @@ import {
 } from './fence-values.ts'
 import { forwardingRisks } from './forwarding-risks.ts'
 import { isTakenAway } from './hand-over-plan.ts'
-import { HandOverPropagation, type HandOverPropagationOptions } from './hand-over-propagation.ts'
+import { type BrokerReport, HandOverPropagation, type HandOverPropagationOptions } from './hand-over-propagation.ts'
 import { TopicHandOver, type TopicHandOverOptions } from './topic-hand-over.ts'
 import { TopicTakeover, type TopicTakeoverOptions } from './topic-takeover.ts'
 
@@ -203,9 +203,10 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
    * not retry its error. The brokers have the whole log by then, so one that leads early may accept writes.
    */
   async handOver(request: HandOverCompletion): Promise<readonly string[]> {
+    let silent: readonly BrokerReport[] | undefined
     const unfence = async (mirror: TopicImage, leaders: readonly number[]): Promise<void> => {
       await this.#takeOff(mirror, request)
-      await this.#propagation.waitFor(mirror, leaders)
+      silent = await this.#propagation.waitFor(mirror, leaders)
     }
     const forwards = this.#options.kindOf(request.topicId) === 'forwarding'
     const warnings = await this.#handOver.handOver(request, forwards ? unfence : undefined)
@@ -213,7 +214,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     if (!topic) return warnings
     await this.#takeOff(topic, request)
     await this.#handOver.grow(request)
-    return [...warnings, ...(await this.#propagation.wait(topic.id))]
+    return [...warnings, ...(await this.#propagation.wait(topic.id, silent))]
   }
 
   async #takeOff(topic: TopicImage, { configs: meant, keepsAllow }: HandOverCompletion): Promise<void> {

@@ -5,6 +5,7 @@
  */
 
 import type { BrokerClient } from '../../client/broker-client.ts'
+import { abortable } from '../../core/abort.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { type Clock, sharedSleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
@@ -42,6 +43,8 @@ const REPLICATED_MS = 10_000
 const POLL_MS = 50
 /** How long a broker's `min.insync.replicas` is cached, because a promote checks it twice a second. */
 const REMEMBERED_MS = 10_000
+/** Just longer than a connection attempt. On an open connection, the request's timeout would outlast a dry run. */
+const CONFIG_WAIT_MS = 11_000
 const PROBLEMS_MAX = 10
 const MIN_ISR = 'min.insync.replicas'
 const FENCE_KEY = 'max.message.bytes'
@@ -253,8 +256,13 @@ export class TopicHandOver {
     if (known && known.untilMs > nowMs) return known.count
     const brokers = [...new Set(this.#standings(topic, { replicas: [] }).flatMap(({ inSync }) => inSync))]
     if (brokers.length === 0) return 1
+    const silence = new AbortController()
+    const timer = clock.after(CONFIG_WAIT_MS, () =>
+      silence.abort(new Error(`no response from broker ${brokers.join(', ')} of this cluster in ${CONFIG_WAIT_MS} ms`)),
+    )
     try {
-      const value = await Promise.any(brokers.map(id => client.topicConfig(id, topic.name, MIN_ISR)))
+      const first = Promise.any(brokers.map(id => client.topicConfig(id, topic.name, MIN_ISR)))
+      const value = await abortable(first, silence.signal)
       const count = Math.max(1, Number(value ?? 1))
       this.#minInSync.set(topic.id, { count, untilMs: nowMs + REMEMBERED_MS })
       return count
@@ -263,6 +271,8 @@ export class TopicHandOver {
       if (action !== 'failover') throw first
       onUnknown?.(messageOf(first))
       return 1
+    } finally {
+      timer.cancel()
     }
   }
 
