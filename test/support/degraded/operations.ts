@@ -188,7 +188,9 @@ export const OPERATIONS = {
   'forwarded-failover': {
     ...FORWARDED,
     variantOf: 'failover',
-    command: ({ topic }) => `mirror failover ${topic} --link ${FORWARDING_LINK} --force --wait=${DEADLINE_SECONDS}`,
+    // A new coordinator that reaches no broker waits for a session and three times 10 seconds, close to the deadline.
+    command: ({ topic }) =>
+      `mirror failover ${topic} --link ${FORWARDING_LINK} --force --wait=${DEADLINE_SECONDS + 10}`,
     assertData: (cell, round) => assertProducersContinue(cell, { ...round, mayLoseAcksOne: true }),
   },
   restore: {
