@@ -37,6 +37,8 @@ export class ForwardedTopic {
   constructor(parts: ForwardedTopicParts, linkId: Uuid) {
     this.linkId = linkId
     this.#parts = parts
+    // The topic's first request on this node may follow a hold that no request here has met.
+    if (parts.desired.link(linkId)?.cutover?.state === 'ROLLED_BACK') this.#releasedMs = parts.clock.monotonicMs()
   }
 
   route(record: MirrorRecord): ForwardingRoute {

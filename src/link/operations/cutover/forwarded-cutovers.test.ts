@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { forwardedProducerId } from '../../../protocol/batches/forwarded-producer-id.ts'
+import { ErrorCode } from '../../../protocol/errors.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../../config/forwarding-configs.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
@@ -165,4 +166,26 @@ test('the block and the promote wait for forwarded writes in flight', async t =>
     const end = fixture.source.topics.get('orders')?.partitions[0]?.highWatermark
     deepEqual([mirror().stopPoints[0]?.stopOffset, denies().length], [end, action === 'cutover' ? 1 : 0], action)
   }
+})
+
+test('after a rollback, a lingering write block is retriable also on a node that held no request', async () => {
+  const fixture = await mirroring({ [FORWARDING_KEY]: 'true' })
+  const { engine, source, cluster, clock } = fixture
+  await engine.cutovers.begin('west', { ...blocking, quietPeriodMs: 60_000 })
+  await fixture.settle()
+  await engine.cutovers.abort('west')
+  await fixture.settle()
+  await clock.advance(2000)
+  equal(engine.cutovers.describe('west').state, 'ROLLED_BACK')
+  const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  source.produce = async () => ({ kind: 'rejected', errorCode, message: 'denied', recordErrors: [] })
+  const send = async () => {
+    const route = engine.forwarding.route(cluster.topicNamed('orders')?.topicId ?? '')
+    ok(route?.kind === 'open')
+    const batch = { partition: 0, records: batchAt(0, 1), timeoutMs: 1000, sendWithinMs: 1000, sender: 0 }
+    return (await route.send(batch)).kind
+  }
+  equal(await send(), 'unsent')
+  await clock.advance(30_000)
+  equal(await send(), 'rejected')
 })
