@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test'
 import { AdminClient } from '../../../src/admin/index.ts'
 import { startFakeRegistry } from '../../../src/schema-registry/fakes/fake-registry.ts'
 import { eventually } from '../../support/eventually.ts'
+import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { createTopic, fill, type PeersFixture, startPeersFixture } from '../../support/scenarios/peers-fixture.ts'
 import { seriousFindings } from '../../support/ui/accessibility.ts'
@@ -114,6 +115,26 @@ test('the Schemas tab shows subjects as text, why one failed, and a registry tha
   source.intercept = (_request, response) => Boolean(response.writeHead(401).end())
   await tab.getByText('The last round has no result: the source registry returned HTTP 401').waitFor()
   await tab.getByRole('row').filter({ hasText: 'orders-value' }).getByText('unknown').waitFor()
+})
+
+test('a link that forwards shows the direct and forwarded rates, and unknown ones as such', { skip }, async () => {
+  const { east, west } = fixture
+  const { page } = window
+  await createTopic(west, 'moving', 1)
+  await east.link.mirror('moving')
+  await page.goto(`${east.node.rest.origin}/#/links/twin`)
+  const row = page.getByRole('row').filter({ hasText: 'moving' })
+  await row.waitFor()
+  await east.link.alter({ 'mirror.produce.forwarding.enable': 'true' })
+  await page.getByRole('button', { name: 'Forwarded', exact: true }).waitFor()
+  await eventually(async () => strictEqual((await writeRaw(east.node, 'moving', { sequence: 0 })).offset, 0))
+  const rates = async () => (await row.getByRole('gridcell').allTextContents()).slice(-2).join(' ')
+  await eventually(async () => match(await rates(), /^0\/s 0\.\d+\/s$/))
+  deepStrictEqual(await seriousFindings(page), [])
+  await east.link.must('pause', ['moving'])
+  await eventually(async () => strictEqual(await rates(), 'unknown unknown'))
+  await row.getByRole('link', { name: 'moving' }).click()
+  await page.getByText('Records written directly to the source: unknown. Forwarded: unknown').waitFor()
 })
 
 test('the page complained of nothing', { skip }, () => deepStrictEqual(window.complaints, []))
