@@ -125,3 +125,7 @@ export function hasCompleted(
   const { reached = [], endsAtPeer = false } = findMirrorAction(action) ?? {}
   return reached.includes(mirror.mirror_status) && (!endsAtPeer || typeof mirror.reversal?.read_only_ms === 'number')
 }
+
+/** Qualifies the advice to copy stranded records, in health reasons, the CLI and the web UI. */
+export const RETRIED_RECORDS =
+  'Forwarded records that were in flight at a failover are counted too, but their producers have retried them here'

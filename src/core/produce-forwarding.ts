@@ -1,9 +1,5 @@
 /** The port between the broker, which receives a Produce request for a mirror, and the link that forwards it. */
 
-/** Qualifies the advice to copy stranded records, in health reasons, the CLI and the web UI. */
-export const RETRIED_RECORDS =
-  'Forwarded records that were in flight at a failover are counted too, but their producers have retried them here'
-
 export interface ProduceForwarding {
   /** Undefined unless batches for this topic are forwarded, so that the write gate decides. Does no I/O. */
   route(topicId: string): ForwardingRoute | undefined

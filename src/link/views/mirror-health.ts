@@ -1,7 +1,7 @@
 /** Decides the health of a mirror for REST, the CLI, the web UI, events, metrics and dry runs. Pure. */
 
 import { listed } from '../../core/listed.ts'
-import { RETRIED_RECORDS } from '../../core/produce-forwarding.ts'
+import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import { type HealthCode, type HealthReason, healthCodes, type MirrorHealth } from '../api/health-api.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
 import type { BrokerReplica, PartitionReplicas, RateLimit } from '../ports/index.ts'

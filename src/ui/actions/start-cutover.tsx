@@ -64,8 +64,10 @@ export function StartCutover({ link, pattern, begun, close }: StartCutoverProps)
       }
     >
       <p>
-        The node {draft.value.blockWrites ? 'blocks writes at the source' : 'waits until producers have stopped'}, waits
-        for consumers to stop committing, then permanently promotes the topics. It continues if you close the browser.
+        The node{' '}
+        {draft.value.blockWrites ? 'blocks writes at the source' : 'waits until producers at the source have stopped'},
+        waits for consumers to stop committing, then permanently promotes the topics. It continues if you close the
+        browser.
       </p>
       <Options draft={draft.value} change={change => (draft.value = { ...draft.peek(), ...change })} />
       <h3>Dry run: nothing has been changed yet</h3>

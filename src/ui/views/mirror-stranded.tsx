@@ -1,5 +1,5 @@
 /** Warns of records that only the old source of a stopped mirror has. */
-import { RETRIED_RECORDS } from '../../core/produce-forwarding.ts'
+import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Notice } from '../parts/notice.tsx'

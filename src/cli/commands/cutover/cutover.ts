@@ -164,7 +164,7 @@ async function checkAndConfirm(
     return last
   if (context.format === 'human' || options.dryRun || !report.ready) printReadiness(context, report)
   if (!report.ready) throw new PartlyFailed(`Link "${options.link}" is not ready for a cutover. Nothing was changed.`)
-  const action = options.blockWrites ? 'Block writes at the source' : 'Wait until producers have stopped'
+  const action = options.blockWrites ? 'Block writes at the source' : 'Wait until producers at the source have stopped'
   const question = `${action}, then permanently promote ${counted(report.mirror_topic_names.length, 'topic')}?`
   if (!options.dryRun) await confirm(context, options.force, async () => question)
   return undefined

@@ -1,6 +1,6 @@
 /** `lockstep mirror describe` */
 
-import { RETRIED_RECORDS } from '../../../core/produce-forwarding.ts'
+import { RETRIED_RECORDS } from '../../../core/mirror-actions.ts'
 import { mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { trafficText } from '../../../rest/schemas/traffic-text.ts'
