@@ -36,6 +36,8 @@ const steps = {
   ...stepsOf(MIGRATION, 'Promoting manually', 'promote'),
   ...stepsOf(MIGRATION, '5. Finish', 'denyWrites', 'review', 'deleteLink'),
   ...stepsOf(MIGRATION, 'Rolling back', 'unblock', 'mirrorAgain'),
+  ...stepsOf(MIGRATION, 'Moving clients one at a time', 'forward', 'sync', 'exclude', 'checkMoved', 'cutoverLive'),
+  ...stepsOf(MIGRATION, 'Moving back', 'adopt', 'stopForwarding'),
   ...stepsOf(RECOVERY, '3. Fail over', 'failover'),
 }
 const RESTART = /Restart\s+the\s+clients\s+against\s+this\s+cluster/
@@ -53,7 +55,7 @@ interface Move {
 }
 
 const run = ({ to, app }: Move, commands: string): Promise<string> =>
-  to.run(commands, { TOPIC: app.topics, LISTED_TOPIC: app.topics.slice(-1) })
+  to.run(commands, { TOPIC: app.topics, LISTED_TOPIC: app.topics.slice(-1), GROUP: app.group })
 
 const grantsOf = ({ isOpen }: Site): string => (isOpen ? steps.grantListed : steps.grantAll)
 
@@ -68,6 +70,10 @@ const removalOf = (commands: string): string =>
 
 const aclsAt = ({ driver }: Site, bootstrap: string): Promise<string[]> =>
   driver.call('admin-security', { op: 'acls', bootstrap, filter: [] })
+
+/** The group's offsets at the destination. */
+const offsetsAt = ({ site, to, app }: Move): Promise<Record<string, [offset: number]>> =>
+  site.driver.call('admin-groups', { op: 'offsets', bootstrap: to.bootstrap, group: app.group })
 
 async function prepare(move: Move): Promise<void> {
   await run(move, `${steps.createUser}\n${grantsOf(move.site)}`)
@@ -148,6 +154,53 @@ async function rollBack(move: Move, makeWritable: string): Promise<void> {
   await checkReadiness(move)
 }
 
+const forwardingOf = ({ isOpen }: Site): string =>
+  isOpen ? steps.forward.replace("'*'", 'LISTED_TOPIC') : steps.forward
+
+async function moveProducer(app: Application, bootstrap: string): Promise<void> {
+  await app.stopProducer()
+  await app.startProducer(bootstrap)
+  await app.assertWorks()
+}
+
+/** The group moves first, and reads from the mirrors what the producer still writes to the source. */
+async function moveClients(move: Move): Promise<void> {
+  const { app, to } = move
+  await run(move, forwardingOf(move.site))
+  await app.stopConsumer()
+  match(await run(move, steps.sync), new RegExp(`${app.group} .* SYNCED`))
+  await awaitSyncedOffsets(move)
+  await run(move, steps.exclude)
+  await app.startConsumer(to.secure)
+  await app.assertWorks()
+  await moveProducer(app, to.secure)
+}
+
+/** After the offsets are set at the source, the group must repeat nothing that it has committed at the destination. */
+async function moveBack(move: Move): Promise<void> {
+  const { app, site } = move
+  await moveProducer(app, site.source.secure)
+  await app.stopConsumer()
+  const offsets = Object.fromEntries(Object.entries(await offsetsAt(move)).map(([name, [offset]]) => [name, offset]))
+  const request = { op: 'alter-offsets', bootstrap: site.source.bootstrap, group: app.group, offsets }
+  await site.driver.call('admin-groups', request)
+  await app.startConsumer(site.source.secure)
+  await run(move, `${steps.adopt}\n${steps.stopForwarding}`)
+  await app.assertWorks()
+  await awaitSyncedOffsets(move)
+}
+
+/** The moved clients are not restarted again. */
+async function moveOneAtATime(move: Move): Promise<void> {
+  await moveClients(move)
+  await moveBack(move)
+  await moveClients(move)
+  match(await eventually(() => run(move, steps.checkMoved), WAIT), /Forwarded.*^forwarding /ms)
+  await run(move, steps.cutoverLive)
+  await awaitMirrors(move.to, move.app, 'STOPPED')
+  await move.app.assertWorks()
+}
+
 /** The application must keep working after ACL sync has seen a change of its last topic's ACLs at the source. */
 async function assertWithheld(move: Move, pattern: RegExp): Promise<void> {
   await eventually(async () => {
@@ -174,7 +227,7 @@ async function finish(move: Move): Promise<void> {
   await assertWithheld(move, /User:app/)
   await run(move, `${steps.review}\n${steps.deleteLink}`)
   const [grantDescribe = ''] = steps.denyWrites.split('\n')
-  const removal = removalOf([grantsOf(site), steps.grantAlter, grantDescribe].join('\n'))
+  const removal = removalOf([grantsOf(site), forwardingOf(site), steps.grantAlter, grantDescribe].join('\n'))
   for (const { bootstrap } of [site.source, to]) {
     await run(move, removal.replaceAll('SOURCE:9092', bootstrap))
     const left = async (): Promise<string[]> => (await aclsAt(site, bootstrap)).filter(acl => /User:link,/.test(acl))
@@ -183,7 +236,7 @@ async function finish(move: Move): Promise<void> {
   await app.assertWorks()
 }
 
-/** Each way to switch is rolled back in one mode and finished in the other. */
+/** Each way to switch is rolled back in one mode and finished in the other. The finished cutover has moved clients. */
 async function migrate(move: Move, last: 'cutover' | 'promote'): Promise<void> {
   await prepare(move)
   await run(move, steps.createLink)
@@ -202,16 +255,15 @@ async function migrate(move: Move, last: 'cutover' | 'promote'): Promise<void> {
     await promote(move)
     await denyWrites(move)
     await rollBack(move, removalOf(steps.denyWrites))
-    await cutOver(move)
+    await moveOneAtATime(move)
   }
   await finish(move)
 }
 
-async function awaitSyncedOffsets({ site, to, app }: Move): Promise<void> {
+async function awaitSyncedOffsets(move: Move): Promise<void> {
   await eventually(async () => {
-    const request = { op: 'offsets', bootstrap: to.bootstrap, group: app.group }
-    const synced = await site.driver.call<Record<string, [offset: number] | null>>('admin-groups', request)
-    for (const [partition, offset] of app.committed)
+    const synced = await offsetsAt(move)
+    for (const [partition, offset] of move.app.committed)
       ok((synced[partition]?.[0] ?? -1) >= offset, `${partition} is not at ${offset}: ${JSON.stringify(synced)}`)
   }, WAIT)
 }

@@ -39,15 +39,23 @@ export class Application {
 
   /** Starts new clients, as a restart does. */
   async start(bootstrap: string): Promise<void> {
+    await this.startConsumer(bootstrap)
+    await this.startProducer(bootstrap)
+  }
+
+  async startConsumer(bootstrap: string): Promise<void> {
     const consuming = { 'group.id': this.group, 'enable.auto.commit': 'true', 'auto.commit.interval.ms': '200' }
     const polling = { 'fetch.max.wait.ms': '200', 'heartbeat.interval.ms': '1000' }
-    await this.#producer('open', { bootstrap, properties: this.#security })
     await this.#consumer('open', { bootstrap, properties: { ...this.#security, ...consuming, ...polling } })
     await this.#consumer('subscribe', { topics: this.topics })
     this.#settledAtStart = this.#settled
+    this.#isConsuming = true
+  }
+
+  async startProducer(bootstrap: string): Promise<void> {
+    await this.#producer('open', { bootstrap, properties: this.#security })
     this.producerError = undefined
     this.#isProducing = true
-    this.#isConsuming = true
     this.#producing = this.#produce()
   }
 
