@@ -35,6 +35,7 @@ import { committedBatches } from '../protocol/batches/committed-batches.ts'
 import { sourceAdmin } from './admin-requests.ts'
 import { FetchThrottle } from './fetch/fetch-throttle.ts'
 import { KafkaSourceFetcher } from './fetch/source-fetcher.ts'
+import type { SentProduce } from './fetch/trailing-fetches.ts'
 import { KafkaSourceProducer } from './produce/source-producer.ts'
 import { nextScanBytes, SCAN_BYTES_MAX, SCAN_BYTES_MIN, SCAN_PROBE_BYTES } from './scan-size.ts'
 import { sourceApis } from './source-apis.ts'
@@ -112,7 +113,8 @@ class KafkaSourceCluster implements SourceCluster {
     // Like a fetch, a forwarded batch keeps to the reconnect backoff.
     const connect = (brokerId: number) => pool.connectTo(brokerId, pool.signal, 'fetch')
     const { retryBackoffMs, requestTimeoutMs } = settings
-    this.producer = new KafkaSourceProducer({ connect, openDirectory, retryBackoffMs, requestTimeoutMs, clock })
+    const onSent = (sent: SentProduce) => this.#fetcher.trailing.follow(sent)
+    this.producer = new KafkaSourceProducer({ connect, onSent, openDirectory, retryBackoffMs, requestTimeoutMs, clock })
   }
 
   describeCluster(signal?: AbortSignal): Promise<SourceClusterFacts> {

@@ -167,7 +167,14 @@ export class ForwardingFixture {
       })
       return result
     }
-    const connection = { isOpen: true, renewal: undefined, versionFor: () => 13, send: send as never }
+    const connection = {
+      host: 'source',
+      port: 9092,
+      isOpen: true,
+      renewal: undefined,
+      versionFor: () => 13,
+      send: send as never,
+    }
     return connection
   }
 }

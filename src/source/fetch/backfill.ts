@@ -10,7 +10,6 @@ import { onAbort } from '../../core/abort.ts'
 import { sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { offsetToWire } from '../../core/offset.ts'
-import { ZERO_UUID } from '../../core/uuid.ts'
 import type { IsolationLevel } from '../../link/ports/index.ts'
 import { isRetriable } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
@@ -20,7 +19,7 @@ import { type BackfillShare, BackfillWindow } from './backfill-window.ts'
 import { batchesOf, ResponseIndex } from './fetch-exchange.ts'
 import type { SlotContext } from './fetch-slot.ts'
 import { fetchVersionFor } from './fetch-version.ts'
-import type { PartitionFetch, Route, SinkOutcome } from './partition-fetch.ts'
+import { checkedRoute, identifiesLog, type PartitionFetch, type Route, type SinkOutcome } from './partition-fetch.ts'
 import {
   type Backlog,
   backlogOf,
@@ -75,10 +74,10 @@ export class Backfill {
 
   /** Takes over a partition whose slot has just delivered a response, if its backlog is large. */
   take(partition: PartitionFetch): boolean {
-    const { backlog, route, checkedFor } = partition
+    const { backlog, checkedFor } = partition
+    const route = checkedRoute(partition)
     partition.backlog = undefined
-    if (!backlog || !route || checkedFor?.leaderEpoch !== route.leaderEpoch || !this.#isEnabled) return false
-    if (partition.comparesBatches || !identifiesLog(route)) return false
+    if (!backlog || !route || !checkedFor || !this.#isEnabled) return false
     const position = this.#context.outcomes.positionOf(partition)
     if (!position) return true
     if (!isLarge(backlog, position.offset)) return false
@@ -264,6 +263,3 @@ export class Backfill {
     this.#suspendedUntilMs = clock.monotonicMs() + SUSPENSION_MS
   }
 }
-
-/** Only the topic id and the leader epoch prove that other connections read the same log. */
-const identifiesLog = ({ topicId, leaderEpoch }: Route): boolean => topicId !== ZERO_UUID && leaderEpoch >= 0

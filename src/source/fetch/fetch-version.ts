@@ -8,7 +8,10 @@ import { FetchApi } from '../../protocol/messages/01-fetch.ts'
 const NAMED_MAX = 12
 
 /** The newest version that both sides have; one that names topics if any of them has no id. Throws SourceError. */
-export function fetchVersionFor(connection: BrokerConnection, topicIds: readonly Uuid[]): number {
+export function fetchVersionFor(
+  connection: Pick<BrokerConnection, 'versionFor' | 'host' | 'port'>,
+  topicIds: readonly Uuid[],
+): number {
   const max = topicIds.includes(ZERO_UUID) ? NAMED_MAX : Number.POSITIVE_INFINITY
   const version = connection.versionFor(FetchApi.key, { min: 4, max })
   if (version !== undefined) return version

@@ -2,7 +2,7 @@
 import { Backoff } from '../../core/backoff.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Random } from '../../core/random.ts'
-import type { Uuid } from '../../core/uuid.ts'
+import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
 import type { FetchSink, SinkDecision } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import type { Backlog } from './read-ahead.ts'
@@ -109,6 +109,11 @@ export class PartitionFetch {
     return (pace === 'quick' ? this.#quickBackoff : this.#slowBackoff).nextMs()
   }
 
+  /** Keeps the offsets of a response that goes to the sink, but not its records. */
+  see({ highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }: SeenPositions): void {
+    this.seen = { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
+  }
+
   /** A fetch succeeded. */
   recovered(): void {
     this.#quickBackoff.reset()
@@ -140,4 +145,13 @@ export class PartitionFetch {
     this.#stopping.abort(new Error(`the fetch of ${this.name} was stopped`))
     await this.#call
   }
+}
+
+/** Only the topic id and the leader epoch prove that other connections read the same log. */
+export const identifiesLog = ({ topicId, leaderEpoch }: Route): boolean => topicId !== ZERO_UUID && leaderEpoch >= 0
+
+/** The route, if its slot has checked it for divergence and the result holds for other connections too. */
+export function checkedRoute({ route, checkedFor, comparesBatches }: PartitionFetch): Route | undefined {
+  const isChecked = route && checkedFor?.leaderEpoch === route.leaderEpoch && !comparesBatches
+  return isChecked && identifiesLog(route) ? route : undefined
 }

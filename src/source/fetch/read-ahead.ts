@@ -72,6 +72,16 @@ export function backlogOf({
   return { highWatermark, bytesPerOffset: bytes / (endOffset - baseOffset), batchBytes, truncated }
 }
 
+/** What a fetch at `position` would have returned, of a response that starts no later. Undefined without a batch. */
+export function batchesFrom(batches: FetchedBatches, position: number): FetchedBatches | undefined {
+  const { records } = batches
+  const cursor = new BatchCursor()
+  let start = 0
+  while (cursor.moveTo(records, start) === 'whole' && cursor.lastOffset < position) start += cursor.sizeBytes
+  if (cursor.moveTo(records, start) !== 'whole') return undefined
+  return { ...batches, records: records.subarray(start), fetchOffset: position }
+}
+
 /** One turn of one partition. */
 export class ReadAhead {
   readonly #ports: ReadAheadPorts
@@ -146,10 +156,8 @@ export class ReadAhead {
       // A range that starts above the position would look like an offset gap, and skip records.
       if (!backlog || Math.min(fetchOffset, cursor.baseOffset) > position) return false
       this.#backlog = backlog
-      let start = 0
-      while (cursor.moveTo(records, start) === 'whole' && cursor.lastOffset < position) start += cursor.sizeBytes
-      if (cursor.moveTo(records, start) !== 'whole') return fetchOffset < position
-      const batches = { ...range.batches, records: records.subarray(start), fetchOffset: position }
+      const batches = batchesFrom(range.batches, position)
+      if (!batches) return fetchOffset < position
       return (await this.#ports.deliver(batches)) && this.#ports.position() > position
     } finally {
       range.release()

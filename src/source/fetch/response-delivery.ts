@@ -95,8 +95,7 @@ export class ResponseDelivery {
       return undefined
     }
     partition.hasTransientError = false
-    const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs } = batches
-    partition.seen = { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
+    partition.see(batches)
     if ((partition.checkedFor?.connection.roundTripMs ?? 0) >= DISTANT_MS) partition.backlog = backlogOf(batches)
     return new Promise<void>((release, reject) => {
       outcomes.deliver(partition, () => partition.sink.onBatches({ ...batches, release })).then(release, reject)

@@ -11,6 +11,7 @@ import type { SlotContext } from './fetch-slot.ts'
 import { PartitionFetch, type Route } from './partition-fetch.ts'
 import { PartitionOutcomes } from './partition-outcomes.ts'
 import { ResponseDelivery } from './response-delivery.ts'
+import { TrailingFetches } from './trailing-fetches.ts'
 
 export interface SourceFetcherOptions extends Omit<SlotContext, 'outcomes' | 'delivery'> {
   readonly leaders: SourcePartitions
@@ -23,6 +24,7 @@ const FAILURES_BEFORE_DISTRUST = 6
 /** Level-triggered: every metadata refresh routes the partitions that await it or are ready. */
 export class KafkaSourceFetcher implements SourceFetcher {
   readonly backfill: Backfill
+  readonly trailing: TrailingFetches
   readonly #options: SourceFetcherOptions
   readonly #directory: TopicDirectory
   readonly #outcomes: PartitionOutcomes
@@ -45,7 +47,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
     })
     const flow = {
       proceed: (partition: PartitionFetch) => {
-        if (!this.backfill.take(partition)) this.#proceed(partition)
+        if (!this.backfill.take(partition) && !this.trailing.take(partition)) this.#proceed(partition)
       },
       retryAfterRefresh: (partition: PartitionFetch) => this.#awaitMetadata(partition),
       end: (partition: PartitionFetch) => void this.#end(partition),
@@ -56,6 +58,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
     const delivery = new ResponseDelivery({ outcomes, pool, clock, redirectMaxAgeMs, isolation })
     this.#context = { settings, pool, clock, random, logger, outcomes, delivery, acquire, throttle }
     this.backfill = new Backfill(this.#context)
+    this.trailing = new TrailingFetches(this.#context, (topic, index) => this.#partitions.get(keyOf(topic, index)))
   }
 
   start(topic: string, partition: number, sink: FetchSink): void {
@@ -110,6 +113,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
     const key = keyOf(partition.topic, partition.partition)
     this.#partitions.delete(key)
     this.#awaitingMetadata.delete(partition)
+    this.trailing.forget(partition)
     this.#directory.untrack(partition.topic)
     const ended = Promise.all([this.#stopping.get(key), partition.stop(), this.#unassign(partition)]).then(() => {
       if (this.#stopping.get(key) === ended) this.#stopping.delete(key)

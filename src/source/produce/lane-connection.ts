@@ -2,11 +2,14 @@
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
+import type { SentProduce } from '../fetch/trailing-fetches.ts'
 import { type AddressedBatch, exchangeBatches, type ProduceConnection } from './produce-exchange.ts'
 
 export interface LaneConnectionOptions {
   /** The caller closes the connections. */
   readonly connect: (brokerId: number) => Promise<ProduceConnection>
+  /** Called in the turn in which a request was written. */
+  readonly onSent?: (sent: SentProduce) => void
   readonly retryBackoffMs: number
   readonly requestTimeoutMs: number
   readonly clock: Clock
@@ -48,10 +51,16 @@ export class LaneConnection {
 
   /** Only after `prepare` has returned undefined. */
   async exchange(batches: readonly AddressedBatch[]): Promise<(of: AddressedBatch) => ForwardResult> {
-    const { clock, requestTimeoutMs } = this.#options
+    const { clock, requestTimeoutMs, onSent } = this.#options
     if (!this.#connection) throw new Error('the connection was not prepared')
     if (this.#requests++ === 0) this.#progressMs = clock.monotonicMs()
-    const results = await exchangeBatches(this.#connection, batches, requestTimeoutMs * TIMEOUT_SHARE)
+    const response = exchangeBatches(this.#connection, batches, requestTimeoutMs * TIMEOUT_SHARE)
+    const sent = batches.map(one => {
+      const { partition, records } = one.batch
+      return { topic: one.topic.name, partition, records, result: response.then(resultOf => resultOf(one)) }
+    })
+    onSent?.({ connection: this.#connection, brokerId: this.#brokerId, batches: sent })
+    const results = await response
     this.#requests--
     this.#progressMs = clock.monotonicMs()
     return results

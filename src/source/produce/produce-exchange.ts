@@ -12,7 +12,7 @@ export interface AddressedBatch {
   readonly batch: ForwardedBatch
 }
 
-export type ProduceConnection = Pick<BrokerConnection, 'send' | 'versionFor' | 'renewal' | 'isOpen'>
+export type ProduceConnection = Pick<BrokerConnection, 'send' | 'versionFor' | 'renewal' | 'isOpen' | 'host' | 'port'>
 
 /** The first version that names topics by id. */
 const TOPIC_ID_VERSION = 13

@@ -76,6 +76,8 @@ export interface LoadOptions extends ClientPlace {
   /** Reads all partitions of a topic at the destination. */
   readonly read: (topic: string) => Promise<readonly (readonly NumberedRecord[])[]>
   readonly clients?: readonly ClientName[]
+  /** Default: 500. */
+  readonly periodMs?: number
   /** Further properties, in the form of the chosen clients. */
   readonly properties?: Readonly<Record<string, string>>
 }
@@ -135,7 +137,7 @@ export class ForwardingLoad {
     const running: Running[] = []
     for (const name of clients) {
       const client: Client = CLIENTS[name]
-      const pace = { burst: 2, periodMs: 500, valueBytes: 100 }
+      const pace = { burst: 2, periodMs: options.periodMs ?? 500, valueBytes: 100 }
       const ledger = join(folder, name)
       const plan = {
         bootstrap,
