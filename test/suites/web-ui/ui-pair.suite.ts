@@ -127,8 +127,10 @@ test('a link that forwards shows the direct and forwarded rates, and unknown one
   await row.waitFor()
   await east.link.alter({ 'mirror.produce.forwarding.enable': 'true' })
   await page.getByRole('button', { name: 'Forwarded', exact: true }).waitFor()
-  await eventually(async () => strictEqual((await writeRaw(east.node, 'moving', { sequence: 0 })).offset, 0))
   const rates = async () => (await row.getByRole('gridcell').allTextContents()).slice(-2).join(' ')
+  // A record in the mirror's first fetch response would be backlog, which the rates leave out.
+  await eventually(async () => strictEqual(await rates(), '0/s 0/s'))
+  await eventually(async () => strictEqual((await writeRaw(east.node, 'moving', { sequence: 0 })).offset, 0))
   await eventually(async () => match(await rates(), /^0\/s 0\.\d+\/s$/))
   deepStrictEqual(await seriousFindings(page), [])
   await east.link.must('pause', ['moving'])
