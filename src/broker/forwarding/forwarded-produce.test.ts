@@ -316,3 +316,16 @@ for (const isIdempotent of [true, false])
       ok(offsets.size >= (isIdempotent ? 25 : 1), `seed ${seed}`)
     }
   })
+
+test('a batch without a producer id delays a local topic by two seconds too, and its retry may then wait', async () => {
+  const fixture = await ForwardingFixture.start()
+  const send = fixture.connect()
+  fixture.onWire = direction => (direction === 'response' ? sleep(fixture.clock, 3000) : undefined)
+  const seen = responses(send({ orders: plain(1), local: plain() }, { acks: 1 }))
+  await fixture.advance(2000)
+  deepEqual(seen, ['REQUEST_TIMED_OUT', 0])
+  await fixture.run(6000)
+  const retried = responses(send({ orders: plain(1), local: plain() }, { acks: 1 }))
+  await fixture.run(6000)
+  deepEqual(retried, [1, 1])
+})

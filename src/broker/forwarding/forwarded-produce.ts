@@ -178,19 +178,20 @@ export class ForwardedProduce {
 
   async #forward(call: ForwardingCall, batch: IntactBatch, route: OpenRoute): Promise<AppendOutcome> {
     const { partition, header, bytes } = batch
-    const { sender, isShared } = this.#clients.of(call.client)
+    const { sender, isShared, hasTimedOut } = this.#clients.of(call.client)
     const nowMs = this.#clock.monotonicMs()
     const timeoutMs = Math.max(0, call.untilMs - nowMs)
     const sendWithinMs = isShared ? Math.min(timeoutMs, SHARED_WAIT_MS) : timeoutMs
     const isIdempotent = hasProducerId(header)
+    // An early error can duplicate a batch that is not idempotent. With acks=0, it would close the connection.
+    const mayFailEarly = isIdempotent || (call.acks !== 0 && !hasTimedOut)
     const flight: Flight = {
       partition,
       header,
       // After a failover, the producer's next sequence number must follow the last one that the mirror has.
       waitsForMirror: isIdempotent || call.waitsForReplicas,
       interrupted: route.interrupted,
-      // An early error would duplicate a batch that is not idempotent.
-      untilMs: nowMs + (isIdempotent ? sendWithinMs : timeoutMs),
+      untilMs: nowMs + (mayFailEarly ? sendWithinMs : timeoutMs),
       clock: this.#clock,
       onMirrorLate: endOffset => {
         const untilMs = this.#clock.monotonicMs() + LATE_MIRROR_MS
@@ -211,7 +212,9 @@ export class ForwardedProduce {
     this.#count(route.linkId, bytes.length)
     void Promise.all([sent, outcome]).then(() => this.#count(route.linkId, -bytes.length))
     if (usedBytes >= IN_FLIGHT_BYTES_MAX / 2) call.blocking.push(outcome)
-    return await outcome
+    const result = await outcome
+    if (result.errorCode === ErrorCode.REQUEST_TIMED_OUT) this.#clients.timedOut(call.client)
+    return result
   }
 
   /** Why the mirror would not get the batch in time. Each retry would then leave another copy at the source. */

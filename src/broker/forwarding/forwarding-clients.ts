@@ -7,17 +7,22 @@ import type { ClientContext } from '../../network/request-handler.ts'
 
 /** How long a connection counts as shared after it has changed between a link and other topics. */
 const SHARED_MS = 60_000
+/** How often a shared connection may get an early timeout for batches that a retry would duplicate. */
+const EARLY_TIMEOUT_INTERVAL_MS = 60_000
 
 export interface ForwardingClient {
   readonly sender: number
   /** True if the connection also writes to local topics, or through another link. */
   readonly isShared: boolean
+  /** True after a recent timeout. Retries then wait for the source, or a slow one would get them forever. */
+  readonly hasTimedOut: boolean
 }
 
 interface Writer {
   sender: number | undefined
   linkId: string | undefined
   sharedUntilMs: number
+  timedOutMs?: number
 }
 
 export class ForwardingClients {
@@ -42,8 +47,15 @@ export class ForwardingClients {
   /** Senders are numbered without gaps, so that they spread evenly over the connections to the source. */
   of(client: ClientContext): ForwardingClient {
     const writer = this.#writers.get(client)
-    if (!writer) return { sender: 0, isShared: false }
+    if (!writer) return { sender: 0, isShared: false, hasTimedOut: false }
     writer.sender ??= this.#senders++
-    return { sender: writer.sender, isShared: this.#clock.monotonicMs() < writer.sharedUntilMs }
+    const nowMs = this.#clock.monotonicMs()
+    const hasTimedOut = writer.timedOutMs !== undefined && nowMs - writer.timedOutMs < EARLY_TIMEOUT_INTERVAL_MS
+    return { sender: writer.sender, isShared: nowMs < writer.sharedUntilMs, hasTimedOut }
+  }
+
+  timedOut(client: ClientContext): void {
+    const writer = this.#writers.get(client)
+    if (writer) writer.timedOutMs = this.#clock.monotonicMs()
   }
 }
