@@ -5,7 +5,7 @@
  * those that the source has stored.
  */
 import type { Clock } from '../../core/clock.ts'
-import type { BatchHeader } from '../../protocol/batches/batch-header.ts'
+import { type BatchHeader, isSequenceAfter } from '../../protocol/batches/batch-header.ts'
 
 type ProducerBatch = Pick<BatchHeader, 'producerEpoch' | 'baseSequence'>
 
@@ -20,7 +20,6 @@ interface Failure {
 /** A producer that has not retried a batch by then has given it up. */
 const RETRY_MS = 60_000
 const PRODUCERS_MAX = 100_000
-const SEQUENCES = 2 ** 31
 
 export class FailedBatches {
   readonly #clock: Clock
@@ -45,7 +44,7 @@ export class FailedBatches {
    */
   admit(key: string, batch: ProducerBatch, isChecked: boolean): boolean {
     const failure = this.#before(key, batch)
-    const isRepeated = failure?.refused !== undefined && !isAfter(batch.baseSequence, failure.refused)
+    const isRepeated = failure?.refused !== undefined && !isSequenceAfter(batch.baseSequence, failure.refused)
     if (failure && !(isChecked && isRepeated)) {
       failure.refused = batch.baseSequence
       return false
@@ -69,11 +68,8 @@ export class FailedBatches {
 
   #before(key: string, batch: ProducerBatch): Failure | undefined {
     const failure = this.isEmpty ? undefined : this.#failures.get(key)
-    return failure?.epoch === batch.producerEpoch && isAfter(batch.baseSequence, failure.sequence) ? failure : undefined
+    return failure?.epoch === batch.producerEpoch && isSequenceAfter(batch.baseSequence, failure.sequence)
+      ? failure
+      : undefined
   }
-}
-
-function isAfter(sequence: number, other: number): boolean {
-  const distance = (sequence - other + SEQUENCES) % SEQUENCES
-  return distance > 0 && distance < SEQUENCES / 2
 }

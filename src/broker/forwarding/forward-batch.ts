@@ -2,8 +2,7 @@
 import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
-import type { BatchHeader } from '../../protocol/batches/batch-header.ts'
-import { hasProducerId } from '../../protocol/batches/batch-header.ts'
+import { type BatchHeader, hasProducerId, isSequenceAfter } from '../../protocol/batches/batch-header.ts'
 import { ErrorCode, errorName, errorOf } from '../../protocol/errors.ts'
 import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
 import type { Partition } from '../../replica/partition.ts'
@@ -86,9 +85,7 @@ const ABOUT_THE_BATCH: ReadonlySet<number> = new Set([
 function producerEnd({ partition, header }: Flight): number | undefined {
   const entry = hasProducerId(header) ? partition.log.producer(header.producerId) : undefined
   const last = entry?.producerEpoch === header.producerEpoch ? entry.lastBatch : undefined
-  if (!last) return undefined
-  const isAtOrAfter = ((last.lastSequence - header.baseSequence) & 0x7fff_ffff) < 2 ** 30
-  return isAtOrAfter ? last.lastOffset + 1 : undefined
+  return last && !isSequenceAfter(header.baseSequence, last.lastSequence) ? last.lastOffset + 1 : undefined
 }
 
 /** Undefined once a failover can no longer lose the records below `endOffset`. */

@@ -7,6 +7,7 @@ import {
   hasProducerId,
   incrementSequence,
   isControl,
+  isSequenceAfter,
   isTransactional,
   lastSequenceOf,
   readBatchHeader,
@@ -140,6 +141,9 @@ test('attributes give codec and flags', () => {
 test('sequences wrap to zero after 2^31 - 1', () => {
   equal(incrementSequence(0x7fff_ffff, 1), 0)
   equal(incrementSequence(5, 7), 12)
+  equal(isSequenceAfter(2, 0x7fff_fffe), true)
+  equal(isSequenceAfter(0x7fff_fffe, 2), false)
+  equal(isSequenceAfter(2, 2), false)
   equal(lastSequenceOf({ baseSequence: 0x7fff_fffe, lastOffsetDelta: 3 }), 1)
   equal(lastSequenceOf({ baseSequence: -1, lastOffsetDelta: 3 }), -1)
 })

@@ -132,6 +132,12 @@ export function incrementSequence(sequence: number, count: number): number {
   return next > 0x7fff_ffff ? next - 0x8000_0000 : next
 }
 
+/** True if `sequence` is less than half of all sequence numbers ahead of `other`, which allows for the wrap to 0. */
+export function isSequenceAfter(sequence: number, other: number): boolean {
+  const distance = (sequence - other) & 0x7fff_ffff
+  return distance > 0 && distance < 2 ** 30
+}
+
 /** Sequence number of the batch's last record, -1 without sequences. */
 export const lastSequenceOf = (header: Pick<BatchHeader, 'baseSequence' | 'lastOffsetDelta'>): number =>
   header.baseSequence === NO_SEQUENCE ? NO_SEQUENCE : incrementSequence(header.baseSequence, header.lastOffsetDelta)

@@ -2,15 +2,14 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { Partitioners } from 'kafkajs'
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import type { CutoverData } from '../../../src/rest/schemas/cutover.ts'
 import { readWithKafkaJs, retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'
-import { produceBatch } from '../../support/scenarios/colliding-producers.ts'
+import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
 import {
   batchesOnDisk,
-  createTopic,
+  mirrorInWest,
   type Peer,
   type PeersFixture,
   startPeersFixture,
@@ -31,12 +30,6 @@ before(async () => {
   west = fixture.west
 })
 after(() => fixture?.close())
-
-async function mirrored(topic: string): Promise<void> {
-  await createTopic(east, topic, 2)
-  await west.link.mirror(topic)
-  await eventually(async () => equal((await west.link.describe(topic)).health, 'HEALTHY'))
-}
 
 /** An idempotent KafkaJS producer at the destination. It sends 0, 1, 2, ... to both partitions, and must not fail. */
 async function startProducer(t: TestContext, topic: string) {
@@ -93,7 +86,7 @@ async function cutover(flags: string): Promise<void> {
 
 test('a promote, after which a consumer skips the empty batches', async t => {
   const topic = 'promoted'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
   await west.link.must('promote', [topic])
   await west.link.waitForStatus(topic, 'STOPPED')
@@ -106,7 +99,7 @@ test('a promote, after which a consumer skips the empty batches', async t => {
 
 test('a cutover that is rolled back, and one that completes behind its write block', async t => {
   const topic = 'blocked'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
   const blocking = `${topic} --block-writes --source-allows-everyone true --force`
   const aborted = lockstep(west.node, `cutover --link twin ${blocking} --quiet-period 100s`.split(' '))
@@ -121,7 +114,7 @@ test('a cutover that is rolled back, and one that completes behind its write blo
 
 test('a reverse, after which the old source copies the empty batches', async t => {
   const topic = 'reversed'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
   await eventually(() => west.link.must('reverse-and-start-mirror', [topic]))
   await west.link.waitForStatus(topic, 'STOPPED')
@@ -131,7 +124,7 @@ test('a reverse, after which the old source copies the empty batches', async t =
 
 test('a failover while the source is frozen, and the restore of that source', async t => {
   const topic = 'failed-over'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
   east.node.freeze()
   try {
@@ -144,16 +137,13 @@ test('a failover while the source is frozen, and the restore of that source', as
   await assertCopy(east, topic)
 })
 
-const send = (topic: string, baseSequence: number) => {
-  const records = [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.from(String(baseSequence)) }]
-  const batch = buildBatch({ records, producerId: 900n, producerEpoch: 0, baseSequence })
-  return eventually(() => produceBatch(west.node.bootstrap, topic, batch))
-}
+const send = (topic: string, sequence: number) =>
+  eventually(async () => equal((await writeRaw(west.node, topic, { sequence })).error, 'NONE'))
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => from + index)
 
 test('the last five batches are recognized after restarts before and after a failover', async () => {
   const topic = 'restarted'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   for (const sequence of numbers(0, 7)) await send(topic, sequence)
   await west.node.stop()
   await west.node.start()
@@ -169,7 +159,7 @@ test('the last five batches are recognized after restarts before and after a fai
 
 test('sequence numbers continue when the topic is a mirror for a second time', async () => {
   const topic = 'twice'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   await send(topic, 0)
   for (const [round, mirror] of [west, east, west].entries()) {
     await eventually(() => mirror.link.must('reverse-and-start-mirror', [topic]))

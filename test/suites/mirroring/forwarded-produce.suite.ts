@@ -10,7 +10,7 @@ import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import {
   administer,
   batchesOnDisk,
-  createTopic,
+  mirrorInWest,
   type Peer,
   type PeersFixture,
   startPeersFixture,
@@ -31,12 +31,6 @@ before(async () => {
 })
 after(() => fixture?.close())
 
-async function mirrored(topic: string): Promise<void> {
-  await createTopic(source, topic, 2)
-  await destination.link.mirror(topic)
-  await eventually(async () => equal((await destination.link.describe(topic)).health, 'HEALTHY'))
-}
-
 const assertCopy = (topic: string) =>
   eventually(async () => deepEqual(await batchesOnDisk(destination, topic, 0), await batchesOnDisk(source, topic, 0)))
 
@@ -52,7 +46,7 @@ async function pipeline(topic: string, values: readonly string[], acks: string):
 
 test('the records of every client and codec reach the source, and the mirror before their acknowledgment', async () => {
   const topic = 'clients'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const sent: string[] = []
   for (const writer of [kcatWriter, kafkaJsWriter])
     for (const [index, codec] of writer.codecs.entries()) {
@@ -69,7 +63,7 @@ test('the records of every client and codec reach the source, and the mirror bef
 test('pipelined requests keep their order with every acks', async () => {
   for (const acks of ['0', '1', 'all']) {
     const topic = `acks-${acks}`
-    await mirrored(topic)
+    await mirrorInWest(fixture, topic)
     await pipeline(topic, numbers(200), acks)
     await eventually(async () => deepEqual(await valuesOf(destination, topic), numbers(200)))
   }
@@ -77,7 +71,7 @@ test('pipelined requests keep their order with every acks', async () => {
 
 test('an idempotent producer writes each record once, although both nodes are killed', async t => {
   const topic = 'killed'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const retry = { retries: 600, initialRetryTime: 100, maxRetryTime: 500 }
   const options = { idempotent: true, retry, createPartitioner: kafkajs.Partitioners.DefaultPartitioner }
   const producer = retryingKafkaJs(destination.node.bootstrap, { retry }).producer(options)
@@ -108,7 +102,7 @@ test('an idempotent producer writes each record once, although both nodes are ki
 
 test('a paused mirror, a transaction and a missing permission at the source each get their own error', async () => {
   const topic = 'refused'
-  await mirrored(topic)
+  await mirrorInWest(fixture, topic)
   const write = (sequence: number, transactional = false) =>
     writeRaw(destination.node, topic, { sequence, transactional })
   await destination.link.must('pause', [topic])

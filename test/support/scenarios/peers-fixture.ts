@@ -62,6 +62,13 @@ const halfOf = (node: LockstepNode, { bootstrap, clusterId }: LockstepNode, conf
 export const createTopic = (peer: Broker, topic: string, numPartitions: number): Promise<unknown> =>
   administer(peer, admin => admin.createTopics({ topics: [{ topic, numPartitions }] }))
 
+/** Creates a topic with two partitions in the east, and waits until its mirror in the west is healthy. */
+export async function mirrorInWest({ east, west }: PeersFixture, topic: string): Promise<void> {
+  await createTopic(east, topic, 2)
+  await west.link.mirror(topic)
+  await eventually(async () => strictEqual((await west.link.describe(topic)).health, 'HEALTHY'))
+}
+
 /** KafkaJS as an administrator of that node. */
 export async function administer<T>({ node }: Broker, action: (admin: Admin) => Promise<T>): Promise<T> {
   const admin = retryingKafkaJs(node.bootstrap).admin()
