@@ -97,6 +97,24 @@ test('a promote, after which a consumer skips the empty batches', async t => {
   deepEqual(new Set(seen), new Set(records.map(({ offset, value }) => `${offset} null ${value}`)))
 })
 
+test('a promote that waits for a transaction at the source forwards meanwhile', async t => {
+  const topic = 'waiting'
+  await mirrorInWest(fixture, topic)
+  const producer = await startProducer(t, topic)
+  const options = { transactionalId: topic, idempotent: true, createPartitioner: Partitioners.DefaultPartitioner }
+  const direct = retryingKafkaJs(east.node.bootstrap).producer(options)
+  await direct.connect()
+  t.after(() => direct.disconnect())
+  const transaction = await direct.transaction()
+  await transaction.send({ topic, messages: [{ partition: 0, value: 'aborted' }] })
+  await west.link.must('promote', [topic])
+  await producer.progress()
+  equal((await west.link.describe(topic)).mirror_status, 'PENDING_STOPPED')
+  await transaction.abort()
+  await west.link.waitForStatus(topic, 'STOPPED')
+  await producer.stop()
+})
+
 test('a cutover that is rolled back, and one that completes behind its write block', async t => {
   const topic = 'blocked'
   await mirrorInWest(fixture, topic)
