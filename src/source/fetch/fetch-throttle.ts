@@ -15,6 +15,7 @@ const UNUSED_MS_MAX = 1000
 const LIMIT_SHARE_MIN = 0.85
 /** A broker throttles after each burst, so even a quota that binds leaves the link fetching for much of the time. */
 const QUOTA_SHARE_MIN = 0.25
+const RECENTLY_THROTTLED_MS = 60_000
 
 /**
  * A token bucket that can go negative. A response is charged on arrival, when its size is known, and no slot fetches
@@ -26,6 +27,7 @@ export class FetchThrottle {
   #balance = 0
   #countedAtMs = 0
   #waitedMs = 0
+  #throttledUntilMs = Number.NEGATIVE_INFINITY
   /** The bucket is not full, so none of the allowed rate goes unused. */
   #inUse = new RecentShare()
   /** By broker, because each broker enforces its quotas separately. */
@@ -63,6 +65,11 @@ export class FetchThrottle {
     return (this.#throttled.get(brokerId)?.at(nowMs) ?? 0) >= QUOTA_SHARE_MIN ? 'SOURCE_QUOTA' : undefined
   }
 
+  /** True if a quota of the source has throttled any fetch recently. */
+  get wasThrottled(): boolean {
+    return this.#clock.monotonicMs() < this.#throttledUntilMs + RECENTLY_THROTTLED_MS
+  }
+
   /** Caps the size of a fetch under the limit. */
   turnBytes(bytes: number): number {
     if (this.#bytesPerSecond === undefined) return bytes
@@ -89,6 +96,7 @@ export class FetchThrottle {
   heldBack(ms: number, brokerId: number): void {
     if (ms <= 0) return
     this.#waitedMs += ms
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.#clock.monotonicMs() + ms)
     const share = this.#throttled.get(brokerId) ?? new RecentShare()
     this.#throttled.set(brokerId, share)
     share.holdFor(ms, this.#clock.monotonicMs())

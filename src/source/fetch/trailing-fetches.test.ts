@@ -38,6 +38,7 @@ class Simulation {
   fetchError = (): number => ErrorCode.NONE
   /** The time for which a response is stuck behind another partition's Produce request. */
   stallMs = (): number => 0
+  appendMs = 0
   readonly #oneWayMs: number
   readonly #trailing: TrailingFetches
 
@@ -46,7 +47,7 @@ class Simulation {
     this.#oneWayMs = roundTripMs / 2
     const sink = {
       position: () => ({ offset: this.position }),
-      onBatches: async (batches: FetchedBatches) => this.#append(batches),
+      onBatches: (batches: FetchedBatches) => this.#deliver(batches),
     }
     const options = { clock, random: seededRandom(1), retryBackoffMs: 100, fetchBackoffMs: 100 }
     this.partition = new PartitionFetch({ topic: 'orders', partition: 0, sink: sink as never }, options)
@@ -149,11 +150,12 @@ class Simulation {
     const [records, highWatermark] = [this.#read(fetchOffset, Number.POSITIVE_INFINITY), this.end]
     await sleep(this.clock, this.#oneWayMs)
     this.partition.seen = { highWatermark } as never
-    this.#append({ records, fetchOffset })
+    await this.#deliver({ records, fetchOffset })
     this.#proceed()
   }
 
-  #append({ records, fetchOffset }: Pick<FetchedBatches, 'records' | 'fetchOffset'>) {
+  async #deliver({ records, fetchOffset }: Pick<FetchedBatches, 'records' | 'fetchOffset'>) {
+    if (this.appendMs > 0) await sleep(this.clock, this.appendMs)
     if (fetchOffset !== this.position) this.faults.push(`fetch offset ${fetchOffset} at ${this.position}`)
     const cursor = new BatchCursor()
     for (let at = 0; cursor.moveTo(records, at) === 'whole'; at += cursor.sizeBytes) {
@@ -172,11 +174,13 @@ test('with five requests in flight, each batch comes back once and within one ro
   ok(simulation.fetchedBytes < 1.02 * simulation.logBytes)
 })
 
-test('a single request in flight, a near source, a rate limit and a read replica are left to the slot', async () => {
+test('a single request in flight, a near source, a rate limit, a quota and a read replica are left to the slot', async () => {
   const [single, near, limited, replica] = [new Simulation(), new Simulation(4), new Simulation(), new Simulation()]
+  const throttled = new Simulation()
   limited.throttle.limit(1_000_000)
+  throttled.throttle.heldBack(1, 1)
   replica.partition.readReplica = { brokerId: 2, untilMs: Number.POSITIVE_INFINITY }
-  for (const simulation of [single, near, limited, replica]) {
+  for (const simulation of [single, near, limited, throttled, replica]) {
     await simulation.produce(300, { window: simulation === single ? 1 : 5 })
     deepEqual([simulation.trailingFetches, simulation.position], [0, simulation.end])
     ok(simulation.end > 0)
@@ -211,6 +215,32 @@ for (const [name, disturb] of Object.entries({
       ok(simulation.position >= end, `round ${round}`)
     }
   })
+
+test('a sink that is slower than the requests gets their batches together, and does not fall behind', async () => {
+  const simulation = new Simulation()
+  simulation.appendMs = 10
+  for (let atMs = 30; atMs < 3000; atMs += 5) simulation.clock.after(atMs, () => void simulation.forward(1))
+  await simulation.clock.advance(3000)
+  ok(simulation.end - simulation.position <= 60, `the mirror is at ${simulation.position} of ${simulation.end}`)
+})
+
+test('no more fetches are sent for a sink that stays busy', async () => {
+  const simulation = new Simulation()
+  simulation.appendMs = 60_000
+  for (let atMs = 30; atMs < 1000; atMs += 20) simulation.clock.after(atMs, () => void simulation.forward())
+  await simulation.clock.advance(1000)
+  equal(simulation.trailingFetches, 10)
+})
+
+test('a mirror that is truncated while a response is awaited fetches the lost records again', async () => {
+  const simulation = new Simulation()
+  for (const atMs of [30, 50, 70]) simulation.clock.after(atMs, () => void simulation.forward())
+  await simulation.clock.advance(110)
+  equal(simulation.position, 20)
+  simulation.position = 10
+  await simulation.clock.advance(200)
+  deepEqual([simulation.faults, simulation.position], [[], 30])
+})
 
 test('a response from before a new divergence check, or for a stopped partition, is not delivered', async () => {
   for (const change of ['check', 'stop']) {

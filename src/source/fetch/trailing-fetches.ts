@@ -25,7 +25,10 @@ import { batchesFrom, DISTANT_MS } from './read-ahead.ts'
 const BYTES_FACTOR = 3
 /** Bounds the responses of a link that no sink has taken yet. */
 const BYTES_MAX = 32 * 1024 * 1024
-/** A Produce request that waits for another partition's replicas must not delay this partition's mirror for long. */
+/**
+ * A response can wait behind a slow Produce request, or for a slow sink. The partition then returns to its slot, or it
+ * would fall behind while old high watermarks show no lag.
+ */
 const LATE_ROUND_TRIPS = 4
 /** Each useless fetch, as beside a busy direct producer, doubles the suspension of a partition's fetches. */
 const MISSES_MAX = 8
@@ -50,7 +53,8 @@ interface Planned extends RequestedPartition {
 
 interface Queued extends Planned {
   readonly checkedFor: PartitionFetch['checkedFor']
-  readonly sentMs: number
+  /** The monotonic time from which the response is no longer used. */
+  readonly lateMs: number
   readonly response: Promise<FetchedBatches | undefined>
 }
 
@@ -63,8 +67,8 @@ class Trail {
   bytesInFlight = 0
   /** True while the partition is fetched here, and not by its slot. */
   isTaken = false
-  suspendedUntilMs = 0
   wake = (): void => {}
+  #suspendedUntilMs = 0
   #misses = 0
 
   async track({ records, result }: SentBatch): Promise<void> {
@@ -79,8 +83,12 @@ class Trail {
     if (outcome.kind === 'written') this.endOffset = outcome.baseOffset + recordCount
   }
 
+  wantsFetch(nowMs: number): boolean {
+    return nowMs >= this.#suspendedUntilMs && nowMs < (this.queue[0]?.lateMs ?? Number.POSITIVE_INFINITY)
+  }
+
   count(isHit: boolean, nowMs: number, roundTripMs: number): void {
-    if (!isHit) this.suspendedUntilMs = nowMs + (2 ** this.#misses - 1) * roundTripMs
+    if (!isHit) this.#suspendedUntilMs = nowMs + (2 ** this.#misses - 1) * roundTripMs
     this.#misses = isHit ? Math.max(0, this.#misses - 1 / HITS_PER_MISS) : Math.min(MISSES_MAX, this.#misses + 1)
   }
 }
@@ -104,7 +112,8 @@ export class TrailingFetches {
     const sentMs = this.#context.clock.monotonicMs()
     for (const [index, one] of planned.entries()) {
       const response = responses.then(parts => parts[index])
-      one.trail.queue.push({ ...one, checkedFor: one.partition.checkedFor, sentMs, response })
+      const lateMs = sentMs + LATE_ROUND_TRIPS * roundTripOf(one.partition)
+      one.trail.queue.push({ ...one, checkedFor: one.partition.checkedFor, lateMs, response })
       one.trail.wake()
       this.#bytes += one.bytes
     }
@@ -140,9 +149,9 @@ export class TrailingFetches {
     if (isFirst && !trail.isTaken) return undefined
     const route = checkedRoute(partition)
     if (route?.leader !== brokerId || partition.readReplica || partition.phase === 'waiting') return undefined
-    if (!partition.seen || this.#bytes >= BYTES_MAX || clock.monotonicMs() < trail.suspendedUntilMs) return undefined
+    if (!partition.seen || this.#bytes >= BYTES_MAX || !trail.wantsFetch(clock.monotonicMs())) return undefined
     // A fetch quota mutes the connection, which would delay the next Produce request.
-    if (throttle.isLimited || throttle.bindingLimit(brokerId)) return undefined
+    if (throttle.isLimited || throttle.wasThrottled) return undefined
     return { partition, route, fetchOffset, trail, bytes: BYTES_FACTOR * (earlierBytes + batch.records.length) }
   }
 
@@ -191,9 +200,11 @@ export class TrailingFetches {
         if (trail.queue.length === 0) await this.#within(roundTripMs, new Promise<void>(wake => (trail.wake = wake)))
         const [next] = trail.queue
         if (!next) break
-        const waitMs = next.sentMs + LATE_ROUND_TRIPS * roundTripMs - clock.monotonicMs()
-        const response = isUsable(next) ? await this.#within(waitMs, next.response) : undefined
+        const waitMs = next.lateMs - clock.monotonicMs()
+        const arrived = waitMs > 0 && isUsable(next) ? await this.#within(waitMs, next.response) : undefined
         if (partition.isStopped) break
+        // The mirror may have been truncated meanwhile.
+        const response = isUsable(next) ? arrived : undefined
         const batches = response && batchesFrom(response, partition.sink.position().offset)
         if (batches) {
           partition.see(batches)
@@ -217,7 +228,7 @@ export class TrailingFetches {
   /** Undefined if the time is up first. */
   async #within<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
     const over = new AbortController()
-    const timeout = sleep(this.#context.clock, Math.max(0, ms), over.signal).then(() => undefined)
+    const timeout = sleep(this.#context.clock, ms, over.signal).then(() => undefined)
     return await Promise.race([promise, timeout]).finally(() => over.abort())
   }
 }
