@@ -224,6 +224,10 @@ export class MirrorPartition implements FetchSink {
     }
   }
 
+  onThrottled(atMs: number): void {
+    this.#options.metrics.throttled(atMs)
+  }
+
   async #onTopicError(error: TransientTopicError): Promise<SinkDecision> {
     const decision = await this.#options.owner.onTransientError(error)
     this.#ended ||= decision === 'stop'

@@ -85,6 +85,11 @@ export interface FetchSink {
   onBatches(batches: FetchedBatches): Promise<SinkDecision>
   /** A problem of this partition; the fetcher backs off and retries on 'continue'. */
   onTransientError(error: TransientFetchError): Promise<SinkDecision>
+  /**
+   * A rate limit delays the next response for long, and the source can receive records unseen meanwhile. Unlike the
+   * other methods, this can be called while one of them runs. The next response is delivered even if it is empty.
+   */
+  onThrottled?(atMs: number): void
 }
 
 /** `mirror.max.bytes.per.second`, or a client quota of the source cluster. */

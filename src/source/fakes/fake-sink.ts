@@ -18,6 +18,8 @@ export class FakeSink implements FetchSink {
   readonly epochEnds: { requestedEpoch: number; epoch: number; endOffset: number }[] = []
   /** The position at each request to compare batches. */
   readonly comparedAt: number[] = []
+  /** The times at which a long throttle was reported. */
+  readonly throttledAt: number[] = []
   /** Offsets received, in order. */
   readonly received: number[] = []
   /** Awaited before each answer. */
@@ -64,6 +66,10 @@ export class FakeSink implements FetchSink {
   onTransientError(error: TransientFetchError): Promise<SinkDecision> {
     this.transientErrors.push(error)
     return this.#respond(error)
+  }
+
+  onThrottled(atMs: number): void {
+    this.throttledAt.push(atMs)
   }
 
   async #respond(about: 'batches' | 'epoch' | TransientFetchError): Promise<SinkDecision> {

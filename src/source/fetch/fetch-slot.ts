@@ -45,6 +45,8 @@ const RECONNECT_BACKOFF_MS_MAX = 5000
 /** While responses are empty, a large slot repeats its request for this long without visiting its sinks. */
 const IDLE_MS_PER_PARTITION = 20
 const IDLE_MS_MAX = 5000
+/** Sinks are told when rate limits keep the slot from a response for this long. */
+const LONG_THROTTLE_MS = 1000
 
 /**
  * Each fetch includes the partitions that are ready. One whose sink is busy is left out, so a slow sink never delays
@@ -68,6 +70,8 @@ export class FetchSlot {
   /** The end of the source's throttle time, or of the backoff. */
   #notBeforeMs = 0
   #isSaturated = false
+  /** When the first wait for a rate limit began, if the source has served no fetch since. */
+  #throttledSinceMs: number | undefined
 
   constructor(brokerId: number, context: SlotContext) {
     this.brokerId = brokerId
@@ -173,11 +177,13 @@ export class FetchSlot {
 
   async #fetch(connection: BrokerConnection): Promise<void> {
     const { settings, clock, delivery, throttle } = this.#context
-    await throttle.turn(this.#signal)
+    const turn = () => throttle.turn(this.#signal, ms => this.#onThrottled(ms))
+    await turn()
     const windowBytes = throttle.turnBytes(this.#window.bytes)
     let release = await this.#context.acquire(windowBytes, this.#signal)
     const requested = this.#take(connection)
-    const waitMs = this.#ready.size > 0 ? 0 : this.#pollMs()
+    const wasThrottled = clock.monotonicMs() - (this.#throttledSinceMs ?? Number.POSITIVE_INFINITY) >= LONG_THROTTLE_MS
+    const waitMs = this.#ready.size > 0 || wasThrottled ? 0 : this.#pollMs()
     if (requested.length === 0) return release()
     const { minBytes } = settings.fetch
     const partitionBytesMax = this.#window.shareBytes(requested.length, settings.fetch.partitionBytesMax)
@@ -195,7 +201,8 @@ export class FetchSlot {
         if (!repeated) break
         result.release()
         release()
-        await throttle.turn(this.#signal)
+        this.#throttledSinceMs = undefined
+        await turn()
         release = await this.#context.acquire(windowBytes, this.#signal)
         sentMs = clock.monotonicMs()
         result = await connection.send(FetchApi, repeated, options)
@@ -217,11 +224,13 @@ export class FetchSlot {
       const responses = this.#session.responsesOf(response, version, requested)
       const isThrottled = response.throttleTimeMs > 0
       throttle.heldBack(response.throttleTimeMs, this.brokerId)
+      if (!isThrottled || response.responses.length > 0) this.#throttledSinceMs = undefined
       const { brokerId } = this
       const first = response.responses.flatMap(topic => topic.partitions).find(part => part.records?.length)?.records
       const batchBytes = first ? firstBatchBytes(first) : 0
       const delivered = delivery.deliver({ brokerId, requested, responses, isThrottled, receivedMs, release: letGo })
       throttle.pay(delivered)
+      if (isThrottled) this.#onThrottled(response.throttleTimeMs)
       this.#window.record(delivered, {
         elapsedMs: receivedMs - sentMs - waitMs,
         roundTripMs: connection.roundTripMs,
@@ -236,13 +245,22 @@ export class FetchSlot {
     }
   }
 
+  /** Kafka's response to a throttled fetch has no offsets, so mirrors that had caught up would keep showing no lag. */
+  #onThrottled(waitMs: number): void {
+    const nowMs = this.#context.clock.monotonicMs()
+    this.#throttledSinceMs ??= nowMs
+    if (nowMs + waitMs - this.#throttledSinceMs < LONG_THROTTLE_MS) return
+    for (const partition of this.members) {
+      partition.awaitsResponse = true
+      partition.sink.onThrottled?.(nowMs)
+    }
+  }
+
   /** True if the slot has exactly these partitions, and none of their sinks waits for a first successful response. */
   #isSteady(requested: readonly RequestedPartition[]): boolean {
     return (
       requested.length === this.members.size &&
-      requested.every(
-        ({ partition }) => partition.phase === 'fetching' && partition.seen && !partition.hasTransientError,
-      )
+      requested.every(({ partition }) => partition.phase === 'fetching' && partition.seen && !partition.awaitsResponse)
     )
   }
 

@@ -76,11 +76,13 @@ export class FetchThrottle {
     return Math.min(bytes, Math.max(TURN_BYTES_MIN, Math.floor(this.#bytesPerSecond / TURNS_PER_SECOND)))
   }
 
-  /** Resolves when a fetch may be sent, or when the signal is aborted. */
-  async turn(signal: AbortSignal): Promise<void> {
+  /** Resolves when a fetch may be sent, or when the signal is aborted. `onWait` is called before each wait. */
+  async turn(signal: AbortSignal, onWait?: (ms: number) => void): Promise<void> {
     const beganMs = this.#clock.monotonicMs()
-    for (let waitMs = this.#waitMs(); waitMs > 0 && !signal.aborted; waitMs = this.#waitMs())
+    for (let waitMs = this.#waitMs(); waitMs > 0 && !signal.aborted; waitMs = this.#waitMs()) {
+      onWait?.(waitMs)
       await sleep(this.#clock, waitMs, AbortSignal.any([signal, this.#changed.signal]))
+    }
     this.#waitedMs += this.#clock.monotonicMs() - beganMs
   }
 

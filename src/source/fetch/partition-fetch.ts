@@ -54,8 +54,8 @@ export class PartitionFetch {
   seen: SeenPositions | undefined
   /** Set after the sink has accepted a response from a distant source, for the backfill to consider. */
   backlog: Backlog | undefined
-  /** True if the last report to the sink was a transient error. */
-  hasTransientError = false
+  /** True if the last report to the sink was a transient error or a throttle, which any response ends. */
+  awaitsResponse = false
   /** When the current call to the sink began. */
   deliveringSinceMs = 0
   readonly #clock: Clock

@@ -106,7 +106,7 @@ export class PartitionOutcomes {
 
   /** Reports the error to the sink, backs off and refreshes the metadata. */
   report(partition: PartitionFetch, error: TransientFetchError, pace: Pace = 'slow'): void {
-    partition.hasTransientError = true
+    partition.awaitsResponse = true
     const result = partition.deliver(() => partition.sink.onTransientError(error))
     void result.then(outcome => this.#settle(partition, outcome, () => void this.#wait(partition, pace)))
   }
@@ -118,7 +118,7 @@ export class PartitionOutcomes {
       const error = await this.#rangeError(partition, fetchOffset)
       if (partition.isStopped) return undefined
       if (!error) return 'continue'
-      partition.hasTransientError = true
+      partition.awaitsResponse = true
       const decision: SinkDecision = await partition.sink.onTransientError(error)
       moved = partition.sink.position().offset !== fetchOffset
       return decision

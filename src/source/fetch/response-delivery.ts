@@ -90,11 +90,11 @@ export class ResponseDelivery {
       return undefined
     }
     partition.recovered()
-    if (batches.records.length === 0 && !partition.hasTransientError && !isNews(partition, batches)) {
+    if (batches.records.length === 0 && !partition.awaitsResponse && !isNews(partition, batches)) {
       outcomes.proceed(partition)
       return undefined
     }
-    partition.hasTransientError = false
+    partition.awaitsResponse = false
     partition.see(batches)
     if ((partition.checkedFor?.connection.roundTripMs ?? 0) >= DISTANT_MS) partition.backlog = backlogOf(batches)
     return new Promise<void>((release, reject) => {

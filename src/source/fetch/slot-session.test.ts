@@ -118,6 +118,38 @@ test('an answer that a throttled source leaves empty is no trouble', async t => 
   for (const sink of sinks) assert.deepEqual(sink.transientErrors, [])
 })
 
+test('sinks are told of throttles that last, and then get a response although nothing has changed', async t => {
+  const bench = await startBench(t, { fetch: { connectionsPerBroker: 2, waitMaxMs: 500 } })
+  const { kafka, pass } = bench
+  const sinks = await atTheTail(bench)
+  const throttleFor = async (ms: number) => {
+    kafka.throttleEmptyMs = 200
+    await pass(ms)
+    kafka.throttleEmptyMs = 0
+  }
+  await throttleFor(600)
+  await pass(2000)
+  for (const sink of sinks) assert.deepEqual(sink.throttledAt, [])
+  await throttleFor(3000)
+  for (const { batches, throttledAt } of sinks)
+    assert.ok(Number(batches.at(-1)?.receivedMs) < Number(throttledAt[0]), 'an empty response counted as no change')
+  await pass(300)
+  for (const { batches, throttledAt } of sinks)
+    assert.ok(Number(batches.at(-1)?.receivedMs) > Number(throttledAt.at(-1)), throttledAt.join())
+})
+
+test("idle sinks are told when another partition's response has used up the link's rate limit", async t => {
+  const bench = await start(t)
+  const { kafka, source, until } = bench
+  const sinks = await atTheTail(bench)
+  source.fetcher.limitRate(10)
+  kafka.append('orders', 0, 10)
+  await until(() => sinks.every(sink => sink.throttledAt.length > 0))
+  const calls = sinks.map(sink => sink.calls)
+  await until(() => sinks.every((sink, index) => sink.calls > Number(calls[index])))
+  for (const sink of sinks) assert.deepEqual(sink.transientErrors, [])
+})
+
 test('a large idle slot rarely visits its sinks, but delays neither records nor a new partition', async t => {
   const { kafka, source, until, pass } = await start(t)
   kafka.addTopic('orders', Array(501).fill(1))

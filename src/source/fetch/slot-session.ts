@@ -104,11 +104,12 @@ export class SlotSession {
   /** Consumes a successful response to the last request. */
   responsesOf(response: FetchResponse, version: number, requested: readonly RequestedPartition[]): SessionResponses {
     const index = new ResponseIndex(response, version)
-    const isIncremental = this.#epoch > INITIAL_EPOCH
+    // A throttled response omits partitions that have changed, too.
+    const omitsUnchanged = this.#epoch > INITIAL_EPOCH && response.throttleTimeMs === 0
     this.#id = response.sessionId
     this.#epoch = this.#id === NO_SESSION ? INITIAL_EPOCH : nextEpoch(this.#epoch)
     // Cache every partition now, even one that the slot no longer wants, because the broker reports a change only once.
-    const parts = new Map(requested.map(one => [one, this.#partOf(one, index.find(one), isIncremental)]))
+    const parts = new Map(requested.map(one => [one, this.#partOf(one, index.find(one), omitsUnchanged)]))
     return { find: one => parts.get(one) }
   }
 
@@ -118,9 +119,9 @@ export class SlotSession {
     this.#known.clear()
   }
 
-  #partOf(requested: RequestedPartition, part: PartitionResponse | undefined, isIncremental: boolean) {
+  #partOf(requested: RequestedPartition, part: PartitionResponse | undefined, omitsUnchanged: boolean) {
     const known = this.#known.get(this.#keyOf(requested))
-    if (!part) return isIncremental ? known?.lastResponse : undefined
+    if (!part) return omitsUnchanged ? known?.lastResponse : undefined
     if (known) known.lastResponse = part.errorCode === ErrorCode.NONE ? withoutNews(part) : undefined
     return part
   }

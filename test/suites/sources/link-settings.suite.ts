@@ -279,6 +279,32 @@ test('a throttled link keeps to its rate, and a bound that is taken away lets it
   await seesEnd(link, 'throttled', 2 * records)
 })
 
+test('a mirror that had caught up shows a time lag while a quota of the source withholds records', {
+  skip,
+}, async () => {
+  const alterQuota = async (...change: string[]) => {
+    const client = ['--entity-type', 'clients', '--entity-name', 'limited']
+    const args = ['--bootstrap-server', kafka.bootstrap, ...client, '--alter', ...change]
+    strictEqual(
+      (await java.call<{ status: number }>('run-tool', { tool: 'kafka.admin.ConfigCommand', args })).status,
+      0,
+    )
+  }
+  await createTopic('limited')
+  await alterQuota('--add-config', 'consumer_byte_rate=10000')
+  const link = await unchecked('limited', { ...open(), 'client.id': 'limited' })
+  await seesError(link, 'NO_ERROR')
+  await eventually(() => link.mirror('limited'))
+  const lag = async () => (await link.describe('limited')).mirror_lags[0]
+  await eventually(async () => strictEqual((await lag())?.lag_ms, 0))
+  // The batch exceeds the quota of a whole window, so every response is empty.
+  await produce('limited', { count: 1, valueBytes: 140_000, random: true })
+  await eventually(async () => ok(Number((await lag())?.lag_ms) > 2000))
+  await alterQuota('--delete-config', 'consumer_byte_rate')
+  await seesEnd(link, 'limited', 1)
+  await eventually(async () => strictEqual((await lag())?.lag_ms, 0))
+})
+
 test('a link with mirrors is deleted only with force, which fails them over and says which', { skip }, async () => {
   await createTopic('kept')
   await createTopic('paused')

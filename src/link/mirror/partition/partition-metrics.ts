@@ -78,6 +78,8 @@ export class PartitionMetrics {
   #isFetching = false
   /** The monotonic time since which the source has not responded. Undefined while it responds. */
   silentSinceMs: number | undefined
+  /** When a rate limit last delayed a fetch for long. */
+  #throttledAtMs = Number.NEGATIVE_INFINITY
   /** The number of offsets that the source deleted before they were mirrored. */
   lostOffsets = 0
   #log: { state(): MirrorLogState } | undefined
@@ -159,10 +161,10 @@ export class PartitionMetrics {
     const sinceMs = this.#heldBack?.offset === offset ? this.#heldBack.sinceMs : lastMs
     this.#heldBack = response.isHeldBack ? { offset, sinceMs, lastMs } : undefined
     if (response.isHeldBack) this.#heldBackAtMs = lastMs
+    if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = response.receivedMs
     this.lag.seen(response.highWatermark, response.receivedMs)
     const log = this.logState()
     this.lag.reached(log?.underMinIsr ? log.highWatermark : response.logEndOffset)
-    if (this.#isCaughtUp && this.#isResponding) this.#caughtUpAtMs = response.receivedMs
     this.#isCaughtUp = log !== undefined && readableEnd(log) >= response.highWatermark
     this.#startedAtMs ??= response.receivedMs
     if (this.#brokers) {
@@ -195,8 +197,7 @@ export class PartitionMetrics {
 
   /** Called after a pause, a failure or a stop. */
   onFetchStopped(atMs: number): void {
-    const log = this.logState()
-    if (this.#isFetching && this.silentSinceMs === undefined && log) this.lag.silentFrom(atMs, readableEnd(log))
+    if (this.#isFetching && this.silentSinceMs === undefined) this.#unseenFrom(atMs)
     this.#isFetching = false
     this.silentSinceMs = undefined
     this.traffic.reset()
@@ -207,8 +208,28 @@ export class PartitionMetrics {
     this.transientError = message
     if (this.silentSinceMs !== undefined) return
     this.silentSinceMs = atMs
+    this.#unseenFrom(atMs)
+  }
+
+  /** A rate limit delays the next fetch. That is no error, but the time lag grows until the next response. */
+  throttled(atMs: number): void {
+    if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = atMs
+    if (this.#isResponding) this.#unseenFrom(atMs)
+    this.#throttledAtMs = atMs
+  }
+
+  #unseenFrom(atMs: number): void {
     const log = this.logState()
-    if (log) this.lag.silentFrom(atMs, readableEnd(log))
+    if (log && !this.#isThrottled) this.lag.silentFrom(atMs, readableEnd(log))
+  }
+
+  get #isThrottled(): boolean {
+    return this.#throttledAtMs >= (this.lag.seenAtMs ?? 0)
+  }
+
+  /** The source would have reported new records. */
+  get #isUpToDate(): boolean {
+    return this.#isResponding && !this.#isThrottled
   }
 
   /** False during any error, because a source that responds with an error does not reveal the partition's end. */
@@ -221,7 +242,7 @@ export class PartitionMetrics {
     const log = this.logState()
     if (!log) return { lag: null, lagMs: null }
     const end = readableEnd(log)
-    return { lag: this.lag.lag(end), lagMs: this.lag.lagMs(end, { atMs, isResponding: this.#isResponding }) }
+    return { lag: this.lag.lag(end), lagMs: this.lag.lagMs(end, { atMs, isResponding: this.#isUpToDate }) }
   }
 
   /** The lag that operators see. If the destination reports replication, it is the lag of the Kafka brokers. */
@@ -231,7 +252,7 @@ export class PartitionMetrics {
     const end = log && brokersEnd !== undefined ? Math.min(readableEnd(log), brokersEnd) : undefined
     if (brokersEnd !== undefined) this.#replication.replicated(brokersEnd)
     const unreplicatedMs = log && brokersEnd === log.logEndOffset ? 0 : this.#replication.waitedMs(atMs)
-    const ownMs = log ? this.lag.lagMs(readableEnd(log), { atMs, isResponding: this.#isResponding }) : null
+    const ownMs = log ? this.lag.lagMs(readableEnd(log), { atMs, isResponding: this.#isUpToDate }) : null
     const lagMs =
       ownMs === null || end === undefined
         ? null

@@ -1,0 +1,47 @@
+/** The time lag of a partition whose fetches are throttled. */
+import { deepEqual, equal } from 'node:assert/strict'
+import { test } from 'node:test'
+import { PartitionMetrics } from './partition-metrics.ts'
+
+/** A partition that has been caught up at offset 10 since 1 s. */
+function caughtUp() {
+  const metrics = new PartitionMetrics(0)
+  const state = { logStartOffset: 0, logEndOffset: 10, highWatermark: 10, leaderEpoch: 0, isEmpty: false }
+  metrics.attach({ state: () => state })
+  const respond = (receivedMs: number, highWatermark = 10) =>
+    metrics.onResponse({ highWatermark, lastStableOffset: highWatermark, receivedMs, wallClockMs: 0, logEndOffset: 10 })
+  respond(1000)
+  return { metrics, respond }
+}
+
+test('the time lag grows from the first throttle until the next response, without an error', () => {
+  const { metrics, respond } = caughtUp()
+  metrics.throttled(5000)
+  metrics.throttled(8000)
+  const { lag, lagMs, reason } = metrics.progressAt(9000)
+  deepEqual({ lag, lagMs, reason }, { lag: 0, lagMs: 4000, reason: null })
+  equal(metrics.lagsAt(9000).lagMs, 4000)
+  respond(10_000)
+  equal(metrics.progressAt(20_000).lagMs, 0)
+})
+
+test('records that the throttle withheld count from its start', () => {
+  const { metrics, respond } = caughtUp()
+  metrics.throttled(5000)
+  respond(15_000, 500)
+  equal(metrics.progressAt(16_000).lagMs, 11_000)
+})
+
+test('a response that was received before the throttle does not end it', () => {
+  const { metrics, respond } = caughtUp()
+  metrics.throttled(5000)
+  respond(4990)
+  equal(metrics.progressAt(9000).lagMs, 4000)
+})
+
+test('an outage during a throttle does not reset the time lag', () => {
+  const { metrics } = caughtUp()
+  metrics.throttled(5000)
+  metrics.silent('no response', 8000)
+  equal(metrics.progressAt(9000).lagMs, 4000)
+})
