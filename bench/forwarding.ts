@@ -28,7 +28,7 @@ const { values } = parseArgs({
     topics: { type: 'string', default: '200' },
     rtt: { type: 'string', default: '50' },
     /** Of each throughput run, at 1,000 bytes each. */
-    records: { type: 'string', default: '60000' },
+    records: { type: 'string', default: '100000' },
     runs: { type: 'string', default: '1' },
   },
 })
@@ -81,17 +81,15 @@ async function measureLatency(source: CutoverSource, { node, bootstrap }: Cutove
 
 async function measureThroughput(source: CutoverSource, destination: CutoverDestination): Promise<void> {
   const records = Number(values.records)
-  const measure = async (bootstrap: string, properties = {}): Promise<number> => {
+  const measure = async (bootstrap: string): Promise<number> => {
     await waitUntilReady(destination.node, topics.length + 1)
-    const access = { bootstrap, properties }
+    const access = { bootstrap, properties: {} }
     return await producerPerf({ access, topic: MEASURED, records, warmup: Math.ceil(records / 5), acks: 'all' })
   }
   const direct = await measure(source.distantBootstrap)
   const forwarded = await measure(destination.bootstrap)
-  const larger = await measure(destination.bootstrap, { 'batch.size': '32768' })
-  const text = (rate: number): string => `${rate.toFixed(1)} MB/s (${Math.round((100 * rate) / direct)}%)`
-  console.log(`  throughput: ${direct.toFixed(1)} MB/s directly, ${text(forwarded)} forwarded`)
-  console.log(`  forwarded with twice the default batch.size: ${text(larger)}`)
+  const percent = Math.round((100 * forwarded) / direct)
+  console.log(`  throughput: ${direct.toFixed(1)} MB/s directly, ${forwarded.toFixed(1)} MB/s forwarded (${percent}%)`)
 }
 
 async function measurePause(destination: CutoverDestination): Promise<void> {
