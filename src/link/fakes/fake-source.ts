@@ -138,6 +138,12 @@ export class FakeSource implements SourceClusterFactory {
       if ((await fetching.sink.onTransientError(error)) === 'stop') this.#fetching.delete(key)
   }
 
+  /** Tells every partition that a rate limit delays its next fetch. */
+  throttle(limit: RateLimit): void {
+    this.bindingLimit = limit
+    for (const { sink } of this.#fetching.values()) sink.onThrottled?.(this.#clock.monotonicMs())
+  }
+
   /** A fetcher with a bug: it asks for this partition (`topic-partition`) no more. */
   lose(key: string): void {
     this.#fetching.delete(key)

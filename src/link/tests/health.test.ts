@@ -256,6 +256,17 @@ test('a mirror that falls half a minute behind is lagging', async () => {
   await fixture.engine.stop()
 })
 
+test('a mirror that had caught up is lagging after half a minute without a fetch, and the limit is named', async () => {
+  const { fixture, health, message, advance } = await mirroring()
+  fixture.source.throttle('SOURCE_QUOTA')
+  await advance(30_000)
+  deepEqual(health(), ['DEGRADED', 'LAGGING'])
+  match(message() ?? '', /has not been fetched for 30 s, and may be behind.*client quota/)
+  await fixture.source.deliver()
+  deepEqual(health(), ['HEALTHY'])
+  await fixture.engine.stop()
+})
+
 test('an unreachable source broker is named at the first failed fetch', async () => {
   const { fixture, health, message, mirror } = await mirroring()
   await fixture.source.reportError({ kind: 'unreachable', failure: 'tcp', message: 'cannot connect to source-2:9092' })

@@ -206,6 +206,8 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
       `a partition is ${counted(lag, 'record')} behind, ` +
         `and has not caught up ${behindMs ? `in ${duration(behindMs)}` : 'yet'}. ${lagRemedy}`,
     ]
+  else if (lagMs >= LAGGING_MS && lag === 0)
+    yield ['LAGGING', `a partition has not been fetched for ${duration(lagMs)}, and may be behind. ${lagRemedy}`]
   else if (lagMs >= LAGGING_MS)
     yield ['LAGGING', `a partition is ${counted(lag, 'record')} and ${duration(lagMs)} behind. ${lagRemedy}`]
 }

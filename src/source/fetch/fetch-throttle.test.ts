@@ -20,6 +20,7 @@ test('what an answer brought is paid for before the next fetch', async () => {
   const waiting = [throttle.turn(never), throttle.turn(never)].map(turn => turn.then(() => turns++))
   await clock.advance(2990)
   assert.equal(turns, 0)
+  assert.equal(throttle.waitedMs, 2 * 2990)
   await clock.advance(20)
   await Promise.all(waiting)
   assert.equal(throttle.waitedMs, 6000)

@@ -27,6 +27,8 @@ export class FetchThrottle {
   #balance = 0
   #countedAtMs = 0
   #waitedMs = 0
+  /** The waits that have not ended. */
+  readonly #waits = new Set<{ readonly beganMs: number }>()
   #throttledUntilMs = Number.NEGATIVE_INFINITY
   /** The bucket is not full, so none of the allowed rate goes unused. */
   #inUse = new RecentShare()
@@ -55,7 +57,8 @@ export class FetchThrottle {
 
   /** The total time for which this limit and the source's quotas have delayed fetches, summed over all slots. */
   get waitedMs(): number {
-    return this.#waitedMs
+    const nowMs = this.#clock.monotonicMs()
+    return [...this.#waits].reduce((sum, { beganMs }) => sum + nowMs - beganMs, this.#waitedMs)
   }
 
   /** The limit that has set the pace of fetches from this broker in the last few seconds, if any. */
@@ -78,12 +81,14 @@ export class FetchThrottle {
 
   /** Resolves when a fetch may be sent, or when the signal is aborted. `onWait` is called before each wait. */
   async turn(signal: AbortSignal, onWait?: (ms: number) => void): Promise<void> {
-    const beganMs = this.#clock.monotonicMs()
+    const wait = { beganMs: this.#clock.monotonicMs() }
+    this.#waits.add(wait)
     for (let waitMs = this.#waitMs(); waitMs > 0 && !signal.aborted; waitMs = this.#waitMs()) {
       onWait?.(waitMs)
       await sleep(this.#clock, waitMs, AbortSignal.any([signal, this.#changed.signal]))
     }
-    this.#waitedMs += this.#clock.monotonicMs() - beganMs
+    this.#waits.delete(wait)
+    this.#waitedMs += this.#clock.monotonicMs() - wait.beganMs
   }
 
   /** Charges the bytes of a response. */

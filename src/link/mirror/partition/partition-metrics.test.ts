@@ -5,7 +5,7 @@ import { PartitionMetrics } from './partition-metrics.ts'
 
 /** A partition that has been caught up at offset 10 since 1 s. */
 function caughtUp() {
-  const metrics = new PartitionMetrics(0)
+  const metrics = new PartitionMetrics(0, undefined, () => 'SOURCE_QUOTA')
   const state = { logStartOffset: 0, logEndOffset: 10, highWatermark: 10, leaderEpoch: 0, isEmpty: false }
   metrics.attach({ state: () => state })
   const respond = (receivedMs: number, highWatermark = 10) =>
@@ -18,11 +18,12 @@ test('the time lag grows from the first throttle until the next response, withou
   const { metrics, respond } = caughtUp()
   metrics.throttled(5000)
   metrics.throttled(8000)
-  const { lag, lagMs, reason } = metrics.progressAt(9000)
-  deepEqual({ lag, lagMs, reason }, { lag: 0, lagMs: 4000, reason: null })
+  const { lag, lagMs, reason, limitedBy } = metrics.progressAt(9000)
+  deepEqual({ lag, lagMs, reason, limitedBy }, { lag: 0, lagMs: 4000, reason: null, limitedBy: 'SOURCE_QUOTA' })
   equal(metrics.lagsAt(9000).lagMs, 4000)
   respond(10_000)
   equal(metrics.progressAt(20_000).lagMs, 0)
+  equal(metrics.progressAt(20_000).limitedBy, undefined)
 })
 
 test('records that the throttle withheld count from its start', () => {

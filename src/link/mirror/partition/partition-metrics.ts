@@ -223,6 +223,11 @@ export class PartitionMetrics {
     if (log && !this.#isThrottled) this.lag.silentFrom(atMs, readableEnd(log))
   }
 
+  /** The limit that has kept the partition from a fetch response, if any. */
+  get throttledBy(): RateLimit | undefined {
+    return this.#isThrottled ? this.#bindingLimit?.() : undefined
+  }
+
   get #isThrottled(): boolean {
     return this.#throttledAtMs >= (this.lag.seenAtMs ?? 0)
   }
@@ -277,10 +282,10 @@ export class PartitionMetrics {
     }
   }
 
-  /** A higher limit would not help a partition that has an error, or that has fetched everything. */
+  /** A higher limit would not help a partition that has an error, or that is known to have everything. */
   #limitedBy(log: MirrorLogState | undefined): RateLimit | undefined {
     const hasMoreToFetch = log !== undefined && Boolean(this.lag.lag(log.logEndOffset))
-    return hasMoreToFetch && this.reason === undefined ? this.#bindingLimit?.() : undefined
+    return (hasMoreToFetch || this.#isThrottled) && this.reason === undefined ? this.#bindingLimit?.() : undefined
   }
 
   #reasonKind(log: MirrorLogState | undefined): PartitionReport['reasonKind'] {

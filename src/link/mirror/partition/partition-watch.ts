@@ -86,18 +86,24 @@ export class PartitionWatch {
     if (sourceEnd <= logEnd) return this.#goesOn()
     const isFirst = this.#backoff.attempts === 0
     const what = `no progress at offset ${logEnd} while the source ends at ${sourceEnd}`
-    const responses = this.#hadResponseWithin(this.#options.stallMs)
-      ? 'fetch responses contain no data'
-      : 'no fetch response was received'
+    const cause = this.#cause()
     const isRestarted = pipeline.restart()
     const done = isRestarted
       ? `restarted (${this.#backoff.attempts + 1})`
       : 'the restart is blocked by an unfinished operation'
-    metrics.stall = { logEnd, message: `${what}; ${responses}; ${done}` }
+    metrics.stall = { logEnd, message: `${what}; ${cause}; ${done}` }
     this.excuse()
     if (!isRestarted) return
     this.#idleLimitMs = Math.max(this.#options.stallMs, this.#backoff.nextMs())
     report(metrics.stall.message, isFirst)
+  }
+
+  #cause(): string {
+    const { metrics, stallMs } = this.#options
+    const limit = metrics.throttledBy
+    if (limit === 'SOURCE_QUOTA') return "the source throttles every fetch, so raise the link's client quota there"
+    if (limit === 'LINK_RATE_LIMIT') return 'fetches wait for the rate limit, so raise mirror.max.bytes.per.second'
+    return this.#hadResponseWithin(stallMs) ? 'fetch responses contain no data' : 'no fetch response was received'
   }
 
   #goesOn(): void {

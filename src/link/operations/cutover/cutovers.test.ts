@@ -191,6 +191,18 @@ test('an abort does not lift the block during a promote, and late records are re
   deepEqual([view(fixture).state, view(fixture).strandedRecords, fixture.source.admin.acls], ['COMPLETED', 6, block])
 })
 
+test('an abort does not report the request that it interrupts as unanswered', async () => {
+  const fixture = await mirroring()
+  await begin(fixture)
+  const silence = Promise.withResolvers<void>()
+  fixture.source.silence = silence.promise
+  await run(fixture, 0.5)
+  await fixture.engine.cutovers.abort('west')
+  await fixture.settle()
+  deepEqual([view(fixture).state, view(fixture).waitingFor], ['ROLLING_BACK', 'the current step is ending'])
+  silence.resolve()
+})
+
 test('a topic that is failed over during a cutover stays blocked', async () => {
   const fixture = await mirroring({})
   await begin(fixture)
@@ -278,6 +290,6 @@ test('the readiness report of a silent source ends after default.api.timeout.ms'
   silence.resolve()
   equal(ready, false)
   deepEqual(checks[0]?.findings, [
-    { status: 'FAILED', subject: 'west', message: 'The check could not run: no response within 65000 ms' },
+    { status: 'FAILED', subject: 'west', message: 'The mirrors check could not run: no response within 65000 ms' },
   ])
 })

@@ -88,6 +88,7 @@ interface Run extends Observations {
 const NEW_MIRROR_MS = 10_000
 /** A step that is abandoned after this long reports its pending request, not what it last waited for. */
 const SILENCE_MS = 2000
+const TIMED_OUT = new Error('the cutover timed out')
 const POLL_MS = 100
 const RETRY_MS = 500
 
@@ -335,13 +336,14 @@ export class Cutovers implements CutoversApi {
     const { clock } = this.#context
     const interrupt = new AbortController()
     const startMs = clock.nowMs()
-    const timer = clock.after(deadlineMs - startMs, () => interrupt.abort())
+    const timer = clock.after(deadlineMs - startMs, () => interrupt.abort(TIMED_OUT))
     const forget = onAbort(this.#term.signal, () => interrupt.abort())
     this.#interrupts.set(linkId, interrupt)
     try {
       return await abortable(step(interrupt.signal), interrupt.signal)
     } catch (error) {
       if (!interrupt.signal.aborted) throw error
+      if (interrupt.signal.reason !== TIMED_OUT) return 'the current step is ending'
       const waitedMs = clock.nowMs() - startMs
       const before = waitedMs < SILENCE_MS ? this.#waitingFor.get(linkId) : undefined
       return before ?? `a request has had no response for ${waitedMs} ms`

@@ -57,7 +57,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   const timeoutMs = Math.max(TIMEOUT_MS_MIN, link.configs.must('default.api.timeout.ms') + MARGIN_MS)
   const run = async (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) => {
     const findings = await withDeadline(link.clock, timeoutMs, check).catch(error => [
-      finding(onError, link.view.name, `The check could not run: ${messageOf(error)}`),
+      finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`),
     ])
     findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
     return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
