@@ -29,7 +29,10 @@ export interface LinkOptions {
 export function linkOf(flow: Flow, report: Report, { name, secretsDir, version }: LinkOptions): ImportedLink {
   const { sourceConnector, checkpointConnector } = flow
   const connector = sourceConnector ?? checkpointConnector ?? new Map()
-  const context = { place: flow, report, isBeforeKafka4: /^[23](\.|$)/.test(version ?? flow.version?.value ?? '') }
+  const kafkaVersion = version ?? flow.version?.value ?? ''
+  const isBeforeKafka4 = /^[23](\.|$)/.test(kafkaVersion)
+  const dropsRepeatedItems = !isBeforeKafka4 && !/^4\.[01](\.|$)/.test(kafkaVersion)
+  const context = { place: flow, report, isBeforeKafka4, dropsRepeatedItems }
   const errorsOfOthers = report.errorCount
   const connection = connectionConfigs(connector, report, `${secretsDir}/${name}`)
   const errorsBefore = report.errorCount

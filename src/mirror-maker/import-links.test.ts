@@ -35,6 +35,13 @@ const fileWith = (...lines: string[]): string =>
 
 const dedicated = (...lines: string[]) => imported(fileWith(...lines))
 
+test('from Kafka 4.2 on, a repeated item is dropped even inside a pattern', () => {
+  // The second "[x" is a repeated item, which leaves the alternative "y]b".
+  const file = fileWith('topics=[x,y]a, [x,y]b')
+  const selectedBy = (version?: string) => imported(file, { version }).selected('xa', 'xb')
+  deepEqual(['3.9', '4.1.2', '4.2', undefined].map(selectedBy), [['xa', 'xb'], ['xa', 'xb'], ['xa'], ['xa']])
+})
+
 test('the defaults add a prefix, skip internal topics and cycles, and leave offset sync off', () => {
   const { configs, selected, errors, warnings } = dedicated()
   deepEqual([errors, configs['cluster.link.prefix'], configs['consumer.offset.sync.enable']], ['', 'A.', false])

@@ -25,11 +25,12 @@ export const quoted = (text: string): string => text.replace(/[\\.[\](){}*+?^$|]
  * MirrorMaker splits the list at every comma, joins the items with `|` and matches whole names. A group or a flag can
  * therefore span items. Each problem is a sentence about an alternative that is missing from the patterns.
  */
-export function translatePatterns(list: string): { patterns: NamePattern[]; problems: string[] } {
-  const joined = list
-    .trim()
-    .split(/\s*,\s*/)
-    .join('|')
+export function translatePatterns(
+  list: string,
+  { dropsRepeatedItems }: { readonly dropsRepeatedItems: boolean },
+): { patterns: NamePattern[]; problems: string[] } {
+  const items = list.trim().split(/\s*,\s*/)
+  const joined = (dropsRepeatedItems ? [...new Set(items)] : items).join('|')
   const patterns: NamePattern[] = []
   const problems: string[] = []
   let flags = ''

@@ -19,6 +19,8 @@ export interface PolicyContext {
   readonly report: Report
   /** Before Kafka 4.0, every name that ends in `-internal` or `.internal` is internal. */
   readonly isBeforeKafka4: boolean
+  /** From Kafka 4.2 on, a list loses its repeated items, even those that are parts of different patterns. */
+  readonly dropsRepeatedItems: boolean
 }
 
 export function policyOf(connector: Connector, { place, report, isBeforeKafka4 }: PolicyContext): Policy {

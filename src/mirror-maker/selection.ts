@@ -99,13 +99,14 @@ function exclusionOf(connector: Connector, list: string, { report }: PolicyConte
   return setting
 }
 
-function patternsOf(setting: Setting | undefined, initial: string, { report, place }: PolicyContext): NamePattern[] {
+function patternsOf(setting: Setting | undefined, initial: string, context: PolicyContext): NamePattern[] {
+  const { report, place } = context
   // A backslash at the end of the line makes the next property part of the value.
   if (setting && (hasPlaceholder(setting.value) || /(password|secret|key)\s*=/i.test(setting.value))) {
     report.error(setting, `${setting.name} contains a placeholder or another property. Write the patterns themselves.`)
     return []
   }
-  const { patterns, problems } = translatePatterns(setting?.value ?? initial)
+  const { patterns, problems } = translatePatterns(setting?.value ?? initial, context)
   for (const problem of problems) report.error(setting ?? place, problem)
   return patterns
 }
