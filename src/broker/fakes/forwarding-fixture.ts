@@ -8,6 +8,7 @@ import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { ForwardingRoute } from '../../core/produce-forwarding.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { unwatchedProgress } from '../../network/request-handler.ts'
+import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { ProduceApi, type ProduceRequest } from '../../protocol/messages/00-produce.ts'
@@ -24,6 +25,8 @@ export class ForwardingFixture {
   leader = 1
   leaderEpoch = 0
   isReachable = true
+  /** Like a restarted Kafka broker, the source recognizes only a retry of a producer's last batch. */
+  isForgetful = false
   lagMs: number | null = 0
   isCutOff = false
   isLedBehindFence = false
@@ -148,13 +151,24 @@ export class ForwardingFixture {
     return { clusterId: 'source', brokers: [], topics }
   }
 
+  #sequenceError({ topicData }: ProduceRequest): number | undefined {
+    if (!this.isForgetful) return undefined
+    const { log } = this.source.partition('orders')
+    const header = readBatchHeader(topicData[0]?.partitionData[0]?.records as Buffer, 0)
+    const known = log.checkProducer(header)
+    if (known.kind !== 'duplicate' || known.lastOffset === log.producer(header.producerId)?.lastBatch?.lastOffset)
+      return undefined
+    return ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+  }
+
   /** Like a Kafka broker, it handles one request at a time. */
   #connect(brokerId: number): ProduceConnection {
     if (!this.isReachable) throw new Error('the source is down')
     let previous: Promise<unknown> = Promise.resolve()
     const exchange = async (request: ProduceRequest) => {
       await this.onWire('request')
-      const response = brokerId === this.leader ? await this.source.call(ProduceApi, request) : notLeader(request)
+      const error = brokerId === this.leader ? this.#sequenceError(request) : ErrorCode.NOT_LEADER_OR_FOLLOWER
+      const response = error ? refusal(request, error) : await this.source.call(ProduceApi, request)
       await this.onWire('response')
       return { version: 13, response, release: () => {} }
     }
@@ -185,14 +199,10 @@ async function read(node: TestNode, offset: number): Promise<Buffer> {
   return result.kind === 'batches' ? Buffer.from(result.records) : Buffer.alloc(0)
 }
 
-const notLeader = ({ topicData }: ProduceRequest) => ({
+const refusal = ({ topicData }: ProduceRequest, errorCode: number) => ({
   responses: topicData.map(({ name, topicId, partitionData }) => ({
     name,
     topicId,
-    partitionResponses: partitionData.map(({ index }) => ({
-      index,
-      errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER,
-      recordErrors: [],
-    })),
+    partitionResponses: partitionData.map(({ index }) => ({ index, errorCode, recordErrors: [] })),
   })),
 })

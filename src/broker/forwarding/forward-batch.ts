@@ -3,6 +3,7 @@ import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
 import { type BatchHeader, hasProducerId, isSequenceAfter } from '../../protocol/batches/batch-header.ts'
+import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode, errorName, errorOf } from '../../protocol/errors.ts'
 import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
 import type { Partition } from '../../replica/partition.ts'
@@ -11,6 +12,8 @@ export interface Flight {
   readonly partition: Partition
   /** With the source's producer id. */
   readonly header: BatchHeader
+  /** The outcome of the producer's preceding batch, if that is still in flight. */
+  readonly preceding: Promise<AppendOutcome> | undefined
   readonly waitsForMirror: boolean
   readonly interrupted: AbortSignal
   /** The monotonic time of the response at the latest. */
@@ -23,11 +26,21 @@ export interface Flight {
 /** Clients retry this error, and know that nothing was written. */
 export const notForwarded = (message: string): AppendOutcome => failedAppend(ErrorCode.NOT_ENOUGH_REPLICAS, message)
 
+export const behindFailed = notForwarded(
+  "The records were not written, because the producer's previous batch has failed.",
+)
+
 /** Clients retry this error, and know that the batch may have been written. */
 const uncertain = (message: string): AppendOutcome => failedAppend(ErrorCode.REQUEST_TIMED_OUT, message)
 
 const moved = ({ name }: Partition): AppendOutcome =>
   failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, `This node no longer mirrors ${name}.`)
+
+/** False if the log would accept any sequence number, which it also does after a reset marker. */
+export function knowsProducer({ partition, header }: Pick<Flight, 'partition' | 'header'>): boolean {
+  const producer = partition.log.producer(header.producerId)
+  return producer !== undefined && hasProducerState(producer)
+}
 
 /** Call it in the turn in which the batch is sent. Never rejects. */
 export async function outcomeOfFlight(flight: Flight, sent: Promise<ForwardResult>): Promise<AppendOutcome> {
@@ -47,8 +60,15 @@ export async function outcomeOfFlight(flight: Flight, sent: Promise<ForwardResul
   return await acknowledgment(flight, { baseOffset, logAppendTimeMs })
 }
 
-/** The outcome of a batch that the source has at `baseOffset`. Never rejects. */
-export async function acknowledgment(
+/** Undefined unless the batch is among its producer's last five in the mirror. Never rejects. */
+export function acknowledgmentOfRetry(flight: Flight): Promise<AppendOutcome> | undefined {
+  const known = flight.partition.log.checkProducer(flight.header)
+  if (known.kind !== 'duplicate') return undefined
+  return acknowledgment(flight, { baseOffset: known.baseOffset, logAppendTimeMs: known.timestamp })
+}
+
+/** The outcome of a batch that the source has at `baseOffset`. */
+async function acknowledgment(
   flight: Flight,
   written: Pick<AppendOutcome, 'baseOffset' | 'logAppendTimeMs'>,
 ): Promise<AppendOutcome> {
@@ -69,6 +89,10 @@ async function rejection(flight: Flight, result: Extract<ForwardResult, { kind: 
         : await awaitMirror(flight, endOffset)
     if (failure) return failure
   }
+  if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+    const outcome = await unlessOutOfOrder(flight)
+    if (outcome) return outcome
+  }
   // An error about the source's leaders, topic ids or disks would mislead a client of this cluster.
   if (errorOf(errorCode)?.retriable && !ABOUT_THE_BATCH.has(errorCode))
     return uncertain(`The source returned ${errorName(errorCode)}.`)
@@ -80,6 +104,26 @@ const ABOUT_THE_BATCH: ReadonlySet<number> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
 ])
+
+/**
+ * Undefined if the mirror confirms the source's OUT_OF_ORDER_SEQUENCE_NUMBER. After a restart, a Kafka broker knows
+ * only a producer's last batch, and returns that error for a retry of an earlier one. The producer would then send its
+ * unacknowledged batches again in a new epoch, and the source would store them twice.
+ */
+async function unlessOutOfOrder(flight: Flight): Promise<AppendOutcome | undefined> {
+  const { partition, header, preceding, interrupted } = flight
+  if (preceding && (await preceding).errorCode !== ErrorCode.NONE) return behindFailed
+  // If the mirror expects this batch and the source does not, then the mirror is behind, and is about to receive it.
+  const isDecided = () =>
+    partition.unavailable || !knowsProducer(flight) || partition.log.checkProducer(header).kind !== 'ok'
+  const decided = Promise.withResolvers<void>()
+  const forget = partition.watch(() => isDecided() && decided.resolve())
+  const wait = isDecided() ? undefined : await within(flight, decided.promise)
+  forget()
+  if (interrupted.aborted || partition.unavailable) return moved(partition)
+  if (wait === 'timeout') return uncertain(`The source may have the records, but the mirror ${partition.name} lags.`)
+  return await acknowledgmentOfRetry(flight)
+}
 
 /** The offset after the producer's last mirrored batch, if that is this batch or a later one. */
 function producerEnd({ partition, header }: Flight): number | undefined {

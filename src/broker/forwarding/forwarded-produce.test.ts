@@ -113,6 +113,41 @@ test('the same holds in the promoted topic', async () => {
   deepEqual([await send(2), await send(1, 2)], [['NOT_ENOUGH_REPLICAS'], [7, 8]])
 })
 
+/** The source has stored batches 1 to 3 and restarted. The mirror lacks them, and their producer is retrying. */
+async function withForgottenBatches() {
+  const { fixture } = await withKnownProducer()
+  const send = fixture.connect()
+  for (const sequence of [1, 2, 3]) void send({ orders: sequenced(sequence) })
+  await fixture.advance(100)
+  fixture.isForgetful = true
+  const retry = fixture.connect()
+  const seen = responses(...[1, 2, 3, 4].map(sequence => retry({ orders: sequenced(sequence) })))
+  await fixture.advance(100)
+  deepEqual([seen, await idsAt(fixture)], [[], [0, 1, 2, 3, 4]])
+  return { fixture, seen }
+}
+
+test('retries that a restarted source reports as out of order get their offsets from the mirror', async () => {
+  const { fixture, seen } = await withForgottenBatches()
+  await fixture.run()
+  deepEqual(seen.toSorted(), [1, 2, 3, 4])
+})
+
+test('they get a retriable error if the mirror lags or is failed over', async () => {
+  const lagging = await withForgottenBatches()
+  await lagging.fixture.advance(29_000)
+  deepEqual(lagging.seen.toSorted(), ['NOT_ENOUGH_REPLICAS', ...Array(3).fill('REQUEST_TIMED_OUT')])
+  const { fixture, seen } = await withForgottenBatches()
+  fixture.become('writable')
+  await fixture.advance(100)
+  deepEqual(seen.toSorted(), ['NOT_ENOUGH_REPLICAS', ...Array(3).fill('NOT_LEADER_OR_FOLLOWER')])
+})
+
+test('a real gap behind a batch in flight is still reported as out of order', async () => {
+  const { send } = await withKnownProducer()
+  deepEqual(await send(1, 3), [1, 'OUT_OF_ORDER_SEQUENCE_NUMBER'])
+})
+
 // The Java producer bumps its epoch only after this error.
 test('a producer that skips a failed batch gets OUT_OF_ORDER_SEQUENCE_NUMBER at its second attempt', async () => {
   const { fixture, send } = await withKnownProducer()

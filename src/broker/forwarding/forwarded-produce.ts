@@ -3,10 +3,14 @@ import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { ForwardingRoute, OpenRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
 import type { ClientContext } from '../../network/request-handler.ts'
-import { type BatchHeader, hasProducerId, isTransactional } from '../../protocol/batches/batch-header.ts'
+import {
+  type BatchHeader,
+  hasProducerId,
+  isSequenceAfter,
+  isTransactional,
+} from '../../protocol/batches/batch-header.ts'
 import { leaderEpochAt } from '../../protocol/batches/batch-layout.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
-import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
@@ -14,7 +18,14 @@ import { ClientAppendError } from '../../replica/client-append-error.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { intactClientBatch } from '../../replica/validate-client-batch.ts'
 import { FailedBatches } from './failed-batches.ts'
-import { acknowledgment, type Flight, notForwarded, outcomeOfFlight } from './forward-batch.ts'
+import {
+  acknowledgmentOfRetry,
+  behindFailed,
+  type Flight,
+  knowsProducer,
+  notForwarded,
+  outcomeOfFlight,
+} from './forward-batch.ts'
 import { ForwardingClients } from './forwarding-clients.ts'
 import { LeaderChanges, type PartitionResult } from './leader-changes.ts'
 
@@ -66,6 +77,8 @@ export class ForwardedProduce {
   readonly #leaderChanges: LeaderChanges
   /** By link id. */
   readonly #inFlightBytes = new Map<string, number>()
+  /** Each idempotent producer's latest batch in flight, by its key. */
+  readonly #latest = new Map<string, { header: BatchHeader; outcome: Promise<AppendOutcome> }>()
   readonly #lateMirrors = new WeakMap<Partition, { endOffset: number; sinceMs: number; untilMs: number }>()
 
   constructor(port: ProduceForwarding, clock: Clock) {
@@ -164,7 +177,8 @@ export class ForwardedProduce {
     const isFirst = !knowsProducer(batch)
     if (isFirst || route.kind !== 'open') this.#failedBatches.add(key, header)
     if (route.kind !== 'open') return refusalOf(route)
-    const outcome = this.#forward(call, batch, route).then(result => {
+    const outcome: Promise<AppendOutcome> = this.#forward(call, batch, route).then(result => {
+      if (this.#latest.get(key)?.outcome === outcome) this.#latest.delete(key)
       if (result.errorCode === ErrorCode.NONE) {
         if (isFirst) this.#failedBatches.forget(key)
         return result
@@ -172,6 +186,7 @@ export class ForwardedProduce {
       const isEarliest = this.#failedBatches.add(key, header)
       return isEarliest || result.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER ? result : behindFailed
     })
+    this.#latest.set(key, { header, outcome })
     if (isFirst) call.blocking.push(outcome)
     return outcome
   }
@@ -188,6 +203,7 @@ export class ForwardedProduce {
     const flight: Flight = {
       partition,
       header,
+      preceding: this.#preceding(batch),
       // After a failover, the producer's next sequence number must follow the last one that the mirror has.
       waitsForMirror: isIdempotent || call.waitsForReplicas,
       interrupted: route.interrupted,
@@ -199,9 +215,8 @@ export class ForwardedProduce {
       },
     }
     // This lets a producer make progress although every first attempt times out.
-    const known = partition.log.checkProducer(header)
-    if (known.kind === 'duplicate')
-      return await acknowledgment(flight, { baseOffset: known.baseOffset, logAppendTimeMs: known.timestamp })
+    const retry = acknowledgmentOfRetry(flight)
+    if (retry) return await retry
     const blocker = flight.waitsForMirror ? this.#mirrorBlocker(batch, route, sendWithinMs) : undefined
     if (blocker) return notForwarded(`The records were not forwarded: ${blocker}.`)
     const usedBytes = this.#inFlightBytes.get(route.linkId) ?? 0
@@ -215,6 +230,12 @@ export class ForwardedProduce {
     const result = await outcome
     if (result.errorCode === ErrorCode.REQUEST_TIMED_OUT) this.#clients.timedOut(call.client)
     return result
+  }
+
+  #preceding({ key, header }: IntactBatch): Promise<AppendOutcome> | undefined {
+    const latest = this.#latest.get(key)
+    if (latest?.header.producerEpoch !== header.producerEpoch) return undefined
+    return isSequenceAfter(header.baseSequence, latest.header.baseSequence) ? latest.outcome : undefined
   }
 
   /** Why the mirror would not get the batch in time. Each retry would then leave another copy at the source. */
@@ -234,16 +255,8 @@ export class ForwardedProduce {
   }
 }
 
-const behindFailed = notForwarded("The records were not written, because the producer's previous batch has failed.")
-
 const refusalOf = ({ kind, message }: Exclude<ForwardingRoute, OpenRoute>): AppendOutcome =>
   kind === 'held' ? failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, message) : notForwarded(message)
-
-/** False if the log would accept any sequence number, which it also does after a reset marker. */
-function knowsProducer({ partition, header }: IntactBatch): boolean {
-  const producer = partition.log.producer(header.producerId)
-  return producer !== undefined && hasProducerState(producer)
-}
 
 function whyNeverForwarded(
   { bytes, header }: { bytes: Buffer; header: BatchHeader },

@@ -1,8 +1,10 @@
 /** Producers that keep many forwarded batches in flight to a distant Kafka, whose mirror must stay an exact copy. */
 import { equal } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../support/eventually.ts'
 import { ForwardingLoad, PARTITIONS, readNumbered } from '../../support/forwarding/forwarding-load.ts'
+import type { Line } from '../../support/hostile/slow-line.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
@@ -15,6 +17,7 @@ import { verifyMirrors } from '../../support/scenarios/verification.ts'
 const TOPIC = 'orders'
 const skip = skipWithout('java', 'python')
 const opened = new Opened()
+const line: Line = { roundTripMs: 60, bytesPerSecond: 125_000_000 }
 let source: Awaited<ReturnType<typeof startDistantSource>>
 let node: LockstepNode
 let there: TopicSide
@@ -23,7 +26,7 @@ let load: ForwardingLoad
 
 before(async () => {
   if (skip) return
-  source = await startDistantSource(opened, { roundTripMs: 60, bytesPerSecond: 125_000_000 })
+  source = await startDistantSource(opened, line)
   node = await opened.add(LockstepNode.start())
   const driver = await opened.add(JavaDriver.start({ version: '4.3.1' }))
   const here = new TopicSide(driver, node)
@@ -61,7 +64,11 @@ test('beside small, large and transactional writes at the source', { skip }, asy
 })
 
 test('through a restart of the source, a kill of the node, and a pause', { skip }, async () => {
+  // The source stores batches whose responses are lost. After its restart, it recognizes only each producer's last one.
+  line.isOneWay = true
+  await sleep(500)
   await source.cluster.node(1).stop()
+  line.isOneWay = false
   await source.cluster.node(1).start()
   await load.progress()
   await node.kill()

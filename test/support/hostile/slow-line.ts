@@ -6,6 +6,8 @@ import { BrokerProxy } from './broker-proxy.ts'
 export interface Line {
   roundTripMs: number
   bytesPerSecond: number
+  /** Discards what the sender sends. Its connections must end before this is reset. */
+  isOneWay?: boolean
 }
 
 /** A connection sends for this long before the next one takes its turn. */
@@ -26,6 +28,7 @@ export function startSlowLine(
   const forward = async (from: Socket, to: Socket, departure: (bytes: number) => number) => {
     let arrived = Promise.resolve()
     for await (const chunk of from as AsyncIterable<Buffer>) {
+      if (line.isOneWay && departure === occupy) continue
       const step = Math.ceil((line.bytesPerSecond * TURN_MS) / 1000)
       for (let at = 0; at < chunk.length && !to.destroyed; at += step) {
         const piece = chunk.subarray(at, at + step)
