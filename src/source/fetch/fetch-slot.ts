@@ -182,8 +182,8 @@ export class FetchSlot {
     const windowBytes = throttle.turnBytes(this.#window.bytes)
     let release = await this.#context.acquire(windowBytes, this.#signal)
     const requested = this.#take(connection)
-    const wasThrottled = clock.monotonicMs() - (this.#throttledSinceMs ?? Number.POSITIVE_INFINITY) >= LONG_THROTTLE_MS
-    const waitMs = this.#ready.size > 0 || wasThrottled ? 0 : this.#pollMs()
+    const hasWaitedLong = clock.monotonicMs() - (this.#throttledSinceMs ?? Number.POSITIVE_INFINITY) >= LONG_THROTTLE_MS
+    const waitMs = this.#ready.size > 0 || hasWaitedLong ? 0 : this.#pollMs()
     if (requested.length === 0) return release()
     const { minBytes } = settings.fetch
     const partitionBytesMax = this.#window.shareBytes(requested.length, settings.fetch.partitionBytesMax)
