@@ -40,7 +40,7 @@ export const FILE_COMMANDS: readonly CommandRow[] = [
       { flags: '--target <alias>', text: 'import the flows to this cluster; required if there are several targets' },
       {
         flags: '--kafka-version <version>',
-        text: "Kafka version of MirrorMaker, whose defaults changed in 4.0 (default: the resource's version, or 4)",
+        text: "Kafka version of MirrorMaker, which determines its defaults and parsing (default: the resource's version, or 4)",
       },
       {
         flags: '--secrets-dir <dir>',
