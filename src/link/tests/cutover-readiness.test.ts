@@ -223,7 +223,10 @@ test('a backlog that outlasts the timeout stops a cutover before it blocks write
 
 test('a backlog is no failure if it ends in time, or if the group commits too rarely to delay the drain', async () => {
   const fast = await withBacklog()
-  equal((await report(fast, {}, consuming(fast, 50))).of('groups'), 'INFO slow: The group is active at the source.')
+  equal(
+    (await report(fast, {}, consuming(fast, 50))).of('groups'),
+    'INFO slow: The group has been active at the source in the last minute.',
+  )
   const rare = await withBacklog()
   const { of } = await report(rare, { quietPeriodMs: 1000 }, consuming(rare, 1, 20))
   match(of('groups'), /^WARNING slow: .* would still consume there after the cutover/)
