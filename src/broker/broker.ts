@@ -50,6 +50,7 @@ export class Broker {
     this.#handlers = new Map(table.map(handler => [handler.key, handler]))
     const { controller, clock } = options
     this.quotas = new ClientQuotas({ image: () => controller.image, ...options.settings.quotaWindows, clock })
+    const logger = options.logger.child({ component: 'broker' })
     this.#context = {
       ...options,
       quotas: this.quotas,
@@ -58,11 +59,11 @@ export class Broker {
       responseBuffers: new FrameBuffers({ idleBytesMax: IDLE_RESPONSE_BYTES_MAX, clock: options.clock }),
       fetchSessions: new SessionCache({ ...options, slots: options.settings.fetchSessionSlots }),
       shareSessions: new ShareSessions(options.sharePartitions),
-      logger: options.logger.child({ component: 'broker' }),
+      logger,
       apis: () => announcedApis(table, joined),
       joined,
       readRedirect: joined?.readRedirect ?? readHere,
-      forwardedProduce: new ForwardedProduce(options.forwarding ?? { route: () => undefined }, clock),
+      forwardedProduce: new ForwardedProduce(options.forwarding ?? { route: () => undefined }, clock, logger),
     }
   }
 

@@ -1,6 +1,7 @@
 /** Decides what becomes of a client's batch for a mirror whose link forwards. The Produce handler calls it. */
 import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import type { Logger } from '../../core/logger.ts'
 import type { ForwardingRoute, OpenRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
 import type { ClientContext } from '../../network/request-handler.ts'
 import {
@@ -68,10 +69,12 @@ const LATE_MIRROR_MS = 30_000
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024
 /** Marks a forwarded batch. Clients send -1 or 0, the CRC does not cover the field, and the leader overwrites it. */
 const FORWARDED_LEADER_EPOCH = -2
+const WARNING_INTERVAL_MS = 10_000
 
 export class ForwardedProduce {
   readonly #port: ProduceForwarding
   readonly #clock: Clock
+  readonly #logger: Logger
   readonly #clients: ForwardingClients
   readonly #failedBatches: FailedBatches
   readonly #leaderChanges: LeaderChanges
@@ -80,10 +83,12 @@ export class ForwardedProduce {
   /** Each idempotent producer's latest batch in flight, by its key. */
   readonly #latest = new Map<string, { header: BatchHeader; outcome: Promise<AppendOutcome> }>()
   readonly #lateMirrors = new WeakMap<Partition, { endOffset: number; sinceMs: number; untilMs: number }>()
+  #warnedMs = Number.NEGATIVE_INFINITY
 
-  constructor(port: ProduceForwarding, clock: Clock) {
+  constructor(port: ProduceForwarding, clock: Clock, logger: Logger) {
     this.#port = port
     this.#clock = clock
+    this.#logger = logger
     this.#clients = new ForwardingClients(clock)
     this.#failedBatches = new FailedBatches(clock)
     this.#leaderChanges = new LeaderChanges(port, clock)
@@ -169,7 +174,7 @@ export class ForwardedProduce {
     const isIdempotent = hasProducerId(header)
     const producerId = isIdempotent ? forwardedProducerId(given.topicId, header.producerId) : header.producerId
     const refusal = route.kind === 'held' ? undefined : whyNeverForwarded(given, producerId)
-    if (refusal) return failedAppend(ErrorCode.POLICY_VIOLATION, `${partition.name} is a mirror. ${refusal}`)
+    if (refusal) return this.#refuse(call, `${partition.name} is a mirror. ${refusal}`)
     const batch = { ...given, header: { ...header, producerId: producerId ?? -1n } }
     if (!isIdempotent) return route.kind === 'open' ? this.#forward(call, batch, route) : refusalOf(route)
     if (!this.#admit(batch)) return behindFailed
@@ -189,6 +194,17 @@ export class ForwardedProduce {
     this.#latest.set(key, { header, outcome })
     if (isFirst) call.blocking.push(outcome)
     return outcome
+  }
+
+  /** librdkafka shows only the error code, so the log has the reason too. */
+  #refuse({ client }: ForwardingCall, reason: string): AppendOutcome {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#warnedMs >= WARNING_INTERVAL_MS) {
+      this.#warnedMs = nowMs
+      const principal = `${client.principal.type}:${client.principal.name}`
+      this.#logger.warn('a batch cannot be forwarded', { principal, remoteAddress: client.remoteAddress, reason })
+    }
+    return failedAppend(ErrorCode.POLICY_VIOLATION, reason)
   }
 
   async #forward(call: ForwardingCall, batch: IntactBatch, route: OpenRoute): Promise<AppendOutcome> {

@@ -28,6 +28,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly limitedBy?: RateLimit | undefined
   /** Only while the link forwards produce requests. */
   readonly traffic?: ProduceTraffic | undefined
+  /** Why the source refuses this link's forwarded batches, with the remedy. */
+  readonly forwardingRefusal?: string | undefined
 }
 
 /** Suspends the fetching of one mirror. A release names the id, so that it cannot end another hold. */

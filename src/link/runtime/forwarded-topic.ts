@@ -3,6 +3,7 @@ import type { ForwardingRoute, ForwardResult } from '../../core/produce-forwardi
 import type { Uuid } from '../../core/uuid.ts'
 import { producerIdAt } from '../../protocol/batches/batch-layout.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import { holdsForwarding } from '../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
@@ -33,6 +34,8 @@ export class ForwardedTopic {
   /** Defined while the log receives only the source's batches. */
   #following: AbortController | undefined
   #warnedMs = Number.NEGATIVE_INFINITY
+  /** The partitions that report a refusal. A refusal concerns the topic, so any accepted batch ends them all. */
+  readonly #refused = new Set<PartitionMetrics>()
 
   constructor(parts: ForwardedTopicParts, linkId: Uuid) {
     this.linkId = linkId
@@ -65,10 +68,12 @@ export class ForwardedTopic {
       },
       send: async batch => {
         const isAnonymous = producerIdAt(batch.records, 0) < 0n
-        const count = isAnonymous ? metricsOf(batch.partition)?.traffic.forwarding() : undefined
-        const result = await this.#track(record, producer.send(topic, batch, interrupted))
+        const metrics = metricsOf(batch.partition)
+        const count = isAnonymous ? metrics?.traffic.forwarding() : undefined
+        const result = await this.#track(producer.send(topic, batch, interrupted))
         count?.(result.kind === 'written' ? result.baseOffset : undefined)
-        return result
+        if (result.kind === 'written' && this.#refused.size > 0) this.#endRefusal()
+        return result.kind === 'rejected' ? this.#explained(record, result, metrics) : result
       },
     }
   }
@@ -108,15 +113,24 @@ export class ForwardedTopic {
     this.#following = undefined
   }
 
-  async #track(record: MirrorRecord, sent: Promise<ForwardResult>): Promise<ForwardResult> {
+  async #track(sent: Promise<ForwardResult>): Promise<ForwardResult> {
     this.#inFlight.add(sent)
     const result = await sent
     this.#inFlight.delete(sent)
-    return result.kind === 'rejected' ? this.#explained(record, result) : result
+    return result
+  }
+
+  #endRefusal(): void {
+    for (const metrics of this.#refused) metrics.refusal = undefined
+    this.#refused.clear()
   }
 
   /** An authorization error would tell the producer that its own principal lacks a permission. */
-  #explained(record: MirrorRecord, result: Extract<ForwardResult, { kind: 'rejected' }>): ForwardResult {
+  #explained(
+    record: MirrorRecord,
+    result: Extract<ForwardResult, { kind: 'rejected' }>,
+    metrics: PartitionMetrics | undefined,
+  ): ForwardResult {
     const isDenied = DENIALS.has(result.errorCode)
     if (!isDenied && result.errorCode !== ErrorCode.POLICY_VIOLATION) return result
     const { clock, logger } = this.#parts
@@ -128,6 +142,10 @@ export class ForwardedTopic {
       ? `the link's principal may not write to source topic '${record.sourceTopic}'. Grant it WRITE at the source.`
       : `the source refuses writes: ${result.message}`
     const message = `${this.#subject(record)} cannot forward records, because ${cause}`
+    if (metrics) {
+      metrics.refusal = { atMs: nowMs, message: cause.replace(/\.$/, '') }
+      this.#refused.add(metrics)
+    }
     if (nowMs - this.#warnedMs >= WARNING_INTERVAL_MS) {
       this.#warnedMs = nowMs
       logger.warn('the source refuses forwarded records', { topic: record.mirrorTopic, reason: message })

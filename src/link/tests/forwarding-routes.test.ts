@@ -72,6 +72,27 @@ test("the source's denial names the link's principal, and is retriable during a 
   await engine.stop()
 })
 
+test("the source's denial makes the mirror unhealthy until a batch is accepted, or for five minutes", async () => {
+  const { fixture, engine, send } = await mirroring()
+  const reasons = () => engine.describeMirror('west', 'orders').health.reasons
+  const sendWith = async (result: ForwardResult) => {
+    fixture.source.produce = async () => result
+    await send().result
+    return reasons().map(({ level, code }) => `${level} ${code}`)
+  }
+  deepEqual(await sendWith({ ...denial, errorCode: ErrorCode.MESSAGE_TOO_LARGE }), [])
+  deepEqual(await sendWith(denial), ['UNHEALTHY FORWARDING_REFUSED'])
+  match(reasons()[0]?.message ?? '', /^forwarded records fail, .*Grant it WRITE at the source$/)
+  deepEqual(await sendWith({ kind: 'written', baseOffset: 0, logAppendTimeMs: -1n }), [])
+  await sendWith(denial)
+  const isRefused = () => reasons().some(({ code }) => code === 'FORWARDING_REFUSED')
+  await fixture.clock.advance(299_000)
+  ok(isRefused())
+  await fixture.clock.advance(1000)
+  ok(!isRefused())
+  await engine.stop()
+})
+
 test('a drain waits for the batches in flight, but not forever', async () => {
   const { fixture, engine, topicId, send } = await mirroring()
   const response = Promise.withResolvers<ForwardResult>()

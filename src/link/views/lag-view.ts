@@ -96,6 +96,7 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       limitedBy: _limit,
       sinceHeldBackMs: _held,
       traffic: _traffic,
+      forwardingRefusal: _refusal,
       commitBlocker,
       ...shown
     } = report

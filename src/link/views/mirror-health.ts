@@ -133,6 +133,8 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
       `Kafka broker ${replicas.leader.id} is the leader, so no records are mirrored. ${remedy}`,
     ]
   }
+  const refusal = partition.report?.forwardingRefusal
+  if (refusal !== undefined) yield ['FORWARDING_REFUSED', `forwarded records fail, because ${refusal}`]
   yield* progressFindings(mirror, partition)
 }
 

@@ -39,6 +39,7 @@ const WORDS: Readonly<Record<string, string>> = {
   PARTITIONS_MISSING: 'with missing partitions',
   MIRROR_LOOP: 'in a loop',
   STRANDED_RECORDS: 'with stranded records',
+  FORWARDING_REFUSED: 'cannot forward records',
   STALE_METADATA: 'of unknown health',
   NODE_UNREACHABLE: 'on a node that does not respond',
   NO_COORDINATOR: 'without a link coordinator',

@@ -111,6 +111,7 @@ test('a paused mirror, a transaction and a missing permission at the source each
   await destination.link.must('resume', [topic])
   await eventually(async () => equal((await write(0)).offset, 0))
   match((await write(1, true)).message, /Transactions are not forwarded.*after the topic is promoted/)
+  await eventually(async () => match(destination.node.output, /a batch cannot be forwarded/))
   const acl = {
     resourceType: AclResourceTypes.TOPIC,
     resourceName: topic,
@@ -125,6 +126,8 @@ test('a paused mirror, a transaction and a missing permission at the source each
   await administer(source, admin => admin.createAcls({ acl: readOnly }))
   const denied = await write(1)
   deepEqual([denied.error, /link's principal may not write/.test(denied.message)], ['POLICY_VIOLATION', true])
+  const { health, health_reasons: reasons } = await destination.link.describe(topic)
+  deepEqual([health, reasons?.[0]?.code], ['UNHEALTHY', 'FORWARDING_REFUSED'])
   await administer(destination, admin => admin.createAcls({ acl: readOnly }))
   equal((await write(1)).error, 'TOPIC_AUTHORIZATION_FAILED')
   deepEqual(await valuesOf(source, topic), ['0'])

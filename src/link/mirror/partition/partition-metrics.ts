@@ -51,10 +51,13 @@ export type PartitionProgress = Pick<
   | 'reasonKind'
   | 'silentMs'
   | 'traffic'
+  | 'forwardingRefusal'
 >
 
 /** A shorter transaction is routine. */
 const heldBackMsMax = 30_000
+/** Without another forwarded batch, the node cannot know whether the source still refuses them. */
+const REFUSAL_MS = 300_000
 
 export class PartitionMetrics {
   readonly partition: number
@@ -68,6 +71,8 @@ export class PartitionMetrics {
   lastFetchTimeMs: number | undefined
   /** The stall that the watchdog found. It applies only while the log ends at `logEnd`. */
   stall: { readonly logEnd: number; readonly message: string } | undefined
+  /** The source's last refusal of the link's writes, unless it has accepted one since. */
+  refusal: { readonly atMs: number; readonly message: string } | undefined
   /** The partition waits while it is compared with its source. */
   isAuditing = false
   /** The source offset that the comparison is reading. */
@@ -278,7 +283,10 @@ export class PartitionMetrics {
       reason: this.reason ?? null,
       reasonKind: this.#reasonKind(log),
       silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
-      ...(this.traffic.isOn && { traffic: this.traffic.report(this.#isResponding ? lagMs : null, atMs) }),
+      ...(this.traffic.isOn && {
+        traffic: this.traffic.report(this.#isResponding ? lagMs : null, atMs),
+        forwardingRefusal: this.refusal && atMs - this.refusal.atMs < REFUSAL_MS ? this.refusal.message : undefined,
+      }),
     }
   }
 
