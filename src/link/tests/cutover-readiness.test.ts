@@ -225,7 +225,7 @@ test('a backlog is no failure if it ends in time, or if the group commits too ra
   const fast = await withBacklog()
   equal(
     (await report(fast, {}, consuming(fast, 50))).of('groups'),
-    'INFO slow: The group has been active at the source in the last minute.',
+    'INFO slow: The group is active at the source, or was in the last minute.',
   )
   const rare = await withBacklog()
   const { of } = await report(rare, { quietPeriodMs: 1000 }, consuming(rare, 1, 20))

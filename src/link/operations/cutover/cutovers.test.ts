@@ -253,7 +253,7 @@ test('the readiness report names what would affect clients, and only strict mode
     [
       "WARNING secret-group: The link does not sync the group's offsets.",
       'WARNING secret-group: The group also reads audit, outside this cutover.',
-      'INFO secret-group: The group has been active at the source in the last minute.',
+      'INFO secret-group: The group is active at the source, or was in the last minute.',
       'INFO orders-0: A transaction of "checkout" is open since offset 3.',
       'WARNING orders: vendor.setting is 2 at the source and not set at the destination.',
       "WARNING User:app: The destination lacks ALLOW READ for User:app from * on TOPIC 'orders'.",

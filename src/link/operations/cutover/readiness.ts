@@ -244,7 +244,8 @@ async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promis
     // The check of backlogs may have watched the group since it was read.
     const isActive = link.groupActivity.isCommitting(groupId) ?? hasMembers
     if (!isSynced) findings.push(finding('WARNING', groupId, "The link does not sync the group's offsets."))
-    if (isActive) findings.push(finding('INFO', groupId, 'The group has been active at the source in the last minute.'))
+    if (isActive)
+      findings.push(finding('INFO', groupId, 'The group is active at the source, or was in the last minute.'))
     else if (hasMembers)
       findings.push(finding('INFO', groupId, 'The group has members at the source, but does not commit.'))
     if (otherTopics.length > 0)
