@@ -376,3 +376,42 @@ test('a blocker of the handover fails the check only if it lasts', async () => {
   match((await report(fixture)).of('mirrors'), /^FAILED orders: A promote would wait: the log is being filled/m)
   equal((await report(fixture, {}, tick => tick === 6 && blockers.clear())).of('mirrors'), '')
 })
+
+/** The last run of every sync task has failed, and the next one is 5 seconds away. */
+async function afterFailedSyncs(): Promise<EngineFixture> {
+  const fixture = await mirroring()
+  commitAtSource(fixture, 'known', { 'orders/0': 1 })
+  await round(fixture)
+  fixture.source.requestFailure = { failure: 'tcp', message: 'the tunnel was closed' }
+  await round(fixture)
+  fixture.source.requestFailure = undefined
+  return fixture
+}
+
+test('the errors of an outage that has just ended do not fail the check', async () => {
+  const { ready, of } = await report(await afterFailedSyncs())
+  deepEqual([of('mirrors'), ready], ['', true])
+})
+
+test('the error of a sync task stands while its next run has no response', async () => {
+  const fixture = await afterFailedSyncs()
+  fixture.source.configSilence = new Promise(() => {})
+  const { ready, of } = await report(fixture)
+  equal(ready, false)
+  match(of('mirrors'), /^FAILED TopicConfigsSync: the tunnel was closed$/m)
+})
+
+test('a group passes the check as soon as its members have left the destination', async () => {
+  const fixture = await mirroring()
+  commitAtSource(fixture, 'early', { 'orders/0': 1 })
+  await round(fixture)
+  const group = fixture.cluster.groups.get('early')
+  ok(group)
+  group.hasMembers = true
+  commitAtSource(fixture, 'early', { 'orders/0': 2 })
+  await round(fixture)
+  match((await report(fixture)).of('groups'), /^FAILED early: .*has members at the destination/m)
+  group.hasMembers = false
+  const { ready, of } = await report(fixture)
+  equal(ready, true, of('groups'))
+})

@@ -56,6 +56,7 @@ import {
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
 import { Drain } from './drain.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
+import { retrySyncs } from './retry-syncs.ts'
 import { isRefusal, planBlock } from './write-block.ts'
 import { WriterPace } from './writer-pace.ts'
 
@@ -119,11 +120,12 @@ export class Cutovers implements CutoversApi {
   }
 
   async check(name: string, request: CutoverRequest): Promise<Readiness> {
-    const { desired, topicConfigs } = this.#context
+    const { desired, topicConfigs, clock } = this.#context
     const link = requireLink(this.#context, name)
     const unmirrored = this.#poll(link, request.selection)
     // The check of topics reports a failure.
     await unmirrored.catch(() => {})
+    await retrySyncs(clock, this.#context.runtime(link.linkId), this.#engine.listGroupOffsets(name))
     const running = this.#runningTopics(link, request.selection)
     const topics = 'names' in request.selection ? request.selection.names : running
     const viewOf = (topic: string) => desired.mirror(link.linkId, topic) && this.#engine.describeMirror(name, topic)

@@ -42,7 +42,7 @@ const BLOCKER_POLL_MS = 500
 const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 const FINAL_SYNCS = new Set<string>(tasksWhere(row => row.isFinalSync))
 /** In these states, a group would not resume at its source offset. */
-const UNSYNCABLE = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
+export const UNSYNCABLE: ReadonlySet<string> = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
 /** Health reasons that the task and lag checks already report. */
 const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
 /** With these health reasons, a promote cannot complete. */

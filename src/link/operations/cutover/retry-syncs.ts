@@ -1,0 +1,27 @@
+/** Repeats the sync tasks that last had a problem, so that the readiness report does not fail for one that has ended. */
+
+import type { Clock } from '../../../core/clock.ts'
+import type { GroupOffsetView } from '../../api/engine-api.ts'
+import { listedTasks, type TaskName } from '../../api/task-rows.ts'
+import type { LinkRuntime } from '../../runtime/link-runtime.ts'
+import { withDeadline } from '../../state/deadline.ts'
+import { UNSYNCABLE } from './readiness.ts'
+
+const TIMEOUT_MS = 5000
+const GROUP_SYNCS: readonly TaskName[] = ['ConsumerOffsetSync', 'ShareGroupOffsetSync']
+
+/** Never rejects. The last result of a task stands if its new run does not end in time. */
+export async function retrySyncs(
+  clock: Clock,
+  runtime: LinkRuntime | undefined,
+  groupOffsets: readonly GroupOffsetView[],
+): Promise<void> {
+  if (runtime?.health.state !== 'ACTIVE') return
+  const hasUnsyncable = groupOffsets.some(({ state }) => UNSYNCABLE.has(state))
+  const tasks = listedTasks
+    // The dry run of the promote runs a round of schema sync.
+    .filter(name => name !== 'SchemaSync')
+    .filter(name => runtime.task(name)?.errors.length || (hasUnsyncable && GROUP_SYNCS.includes(name)))
+  const runAll = () => Promise.all(tasks.map(name => runtime.task(name)?.runNow()))
+  await withDeadline(clock, TIMEOUT_MS, runAll).catch(() => {})
+}
