@@ -191,8 +191,17 @@ test('a cutover blocks writes only after the source side has opted in', async ()
   strictEqual(refused.status, 1)
   match(refused.stdout + refused.stderr, /tunnel.allow.write.block=true/)
   strictEqual((await destination.link.describe('invoices')).mirror_status, 'ACTIVE')
-  await link.alter({ 'tunnel.allow.write.block': 'true' })
-  // The change reopens the tunnel.
+  // The opt-in reopens the tunnel, which fails any sync that runs just then. The pause makes sure that one does.
+  await link.alter({ 'cluster.link.paused': 'true' })
+  await reaches(destination, 'UNAVAILABLE', /no node at the source site is connected/)
+  await destination.node.rest.call('POST', '/links/move/tasks/TopicConfigsSync:run')
+  await eventually(async () => {
+    const { tasks } = (await destination.node.rest.call('GET', '/links/move?include_tasks=true')) as {
+      tasks: { task_name: string; errors: unknown[] }[]
+    }
+    strictEqual(tasks.find(({ task_name: name }) => name === 'TopicConfigsSync')?.errors.length, 1)
+  })
+  await link.alter({ 'tunnel.allow.write.block': 'true', 'cluster.link.paused': 'false' })
   await fill(source, 'invoices', 'more')
   await becomeEqual(source, destination, 'invoices')
   await reaches(destination, 'ACTIVE')
