@@ -76,6 +76,8 @@ export class FakeSource implements SourceClusterFactory {
   onTransientError: () => void = () => {}
   /** Topics that the link may not describe. */
   readonly unreadable = new Set<string>()
+  /** Topics whose metadata says that the link may not read them. */
+  readonly withoutRead = new Set<string>()
   /** Topics that the link may not write. */
   readonly unwritable = new Set<string>()
   /** Responds to forwarded batches. */
@@ -264,7 +266,8 @@ export class FakeSource implements SourceClusterFactory {
       const topic = this.topics.get(name)
       if (!topic) return []
       const partitions = topic.partitions.map(({ leaderEpoch }, partition) => ({ partition, leader: 1, leaderEpoch }))
-      return [{ name, topicId: topic.topicId, internal: false, partitions, mayWrite: !this.unwritable.has(name) }]
+      const access = { mayWrite: !this.unwritable.has(name), ...(this.withoutRead.has(name) && { mayRead: false }) }
+      return [{ name, topicId: topic.topicId, internal: false, partitions, ...access }]
     })
   }
 

@@ -415,3 +415,28 @@ test('a group passes the check as soon as its members have left the destination'
   const { ready, of } = await report(fixture)
   equal(ready, true, of('groups'))
 })
+
+test('the check waits for a mirror that is about to fetch again', async () => {
+  const fixture = await mirroring()
+  fixture.source.failure = { failure: 'tcp', message: 'connection refused' }
+  await run(fixture, 15)
+  fixture.source.failure = undefined
+  const afterOutage = await report(fixture)
+  deepEqual([afterOutage.of('mirrors', 'lag'), afterOutage.ready], ['', true])
+  const changes = [{ name: 'socket.connection.setup.timeout.ms', value: '12000', operation: 'SET' }] as const
+  await fixture.engine.alterLinkConfigs('west', changes, { validateOnly: false })
+  const afterReconnect = await report(fixture)
+  deepEqual([afterReconnect.of('mirrors', 'lag'), afterReconnect.ready], ['', true])
+})
+
+for (const [fault, cause, expected] of [
+  ['may not be read', ({ source }) => source.withoutRead.add('orders'), /may no longer read source topic "orders"/],
+  ['was recreated', ({ source }) => source.addTopic('orders', 2), /"orders" was deleted and recreated/],
+] satisfies [string, (fixture: EngineFixture) => unknown, RegExp][])
+  test(`a source topic that ${fault} fails the check, whatever lag is allowed`, async () => {
+    const fixture = await mirroring()
+    cause(fixture)
+    const { ready, of } = await report(fixture, { maxLagMs: 600_000 })
+    equal(ready, false)
+    match(of('mirrors'), expected)
+  })

@@ -56,7 +56,7 @@ import {
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
 import { Drain } from './drain.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
-import { retrySyncs } from './retry-syncs.ts'
+import { awaitsFetch, retrySyncs } from './refresh-link.ts'
 import { isRefusal, planBlock } from './write-block.ts'
 import { WriterPace } from './writer-pace.ts'
 
@@ -85,8 +85,8 @@ interface Run extends Observations {
   readonly creations: AclCreations
 }
 
-/** A check waits this long for a mirror that it has just created to catch up. */
-const NEW_MIRROR_MS = 10_000
+/** A check waits this long for a mirror that it has just created to catch up, and for the others to fetch again. */
+const MIRROR_WAIT_MS = 10_000
 /** A step that is abandoned after this long reports its pending request, not what it last waited for. */
 const SILENCE_MS = 2000
 const TIMED_OUT = new Error('the cutover timed out')
@@ -208,17 +208,23 @@ export class Cutovers implements CutoversApi {
     return this.#blocks.unblock(name, request)
   }
 
-  /** Mirrors the selected topics that are newer than the link's last poll. Returns those that still have no mirror. */
+  /**
+   * Mirrors the selected topics that are newer than the link's last poll, and waits for the mirrors. Returns the topics
+   * that still have no mirror.
+   */
   async #poll(link: LinkRecord, selection: MirrorSelection): Promise<UnmirroredTopic[]> {
     const { clock, desired } = this.#context
     const { signal } = this.#term
     const known = new Set(this.#runningTopics(link, selection).filter(topic => desired.mirror(link.linkId, topic)))
     const unmirrored = await pollTopics(this.#context, link, selection)
-    const created = this.#runningTopics(link, selection).filter(topic => !known.has(topic))
-    const isBehind = (topic: string): boolean =>
-      desired.mirror(link.linkId, topic) !== undefined && this.#engine.describeMirror(link.name, topic).lagMs === null
-    const untilMs = clock.monotonicMs() + NEW_MIRROR_MS
-    while (created.some(isBehind) && clock.monotonicMs() < untilMs && !signal.aborted)
+    const running = this.#runningTopics(link, selection)
+    const isBehind = (topic: string): boolean => {
+      if (!desired.mirror(link.linkId, topic)) return false
+      const view = this.#engine.describeMirror(link.name, topic)
+      return known.has(topic) ? awaitsFetch(this.#context.runtime(link.linkId), view) : view.lagMs === null
+    }
+    const untilMs = clock.monotonicMs() + MIRROR_WAIT_MS
+    while (running.some(isBehind) && clock.monotonicMs() < untilMs && !signal.aborted)
       await sleep(clock, POLL_MS, signal)
     return unmirrored
   }

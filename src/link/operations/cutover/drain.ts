@@ -7,11 +7,11 @@
 import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import type { CutoverRecord } from '../../api/cutover-api.ts'
+import type { CutoverRecord, Finding } from '../../api/cutover-api.ts'
 import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { withDeadline } from '../../state/deadline.ts'
-import { CutoverFailure, type CutoverLink, type DrivenLink, sourceTopicsOf } from './cutover-link.ts'
+import { CutoverFailure, type CutoverLink, type DrivenLink, finding, sourceTopicsOf } from './cutover-link.ts'
 import { schemaBlockers } from './schema-checks.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkBlock } from './write-block.ts'
@@ -127,14 +127,26 @@ export class Drain {
 
 /** A mirror retries these faults for cluster.link.retry.timeout.ms, which would keep producers blocked. */
 async function assertSameTopics(link: CutoverLink): Promise<void> {
+  const [lost] = await checkSourceTopics(link)
+  if (lost) throw new CutoverFailure(lost.message)
+}
+
+/** Finds the source topics that the link can no longer mirror. */
+export async function checkSourceTopics(link: CutoverLink): Promise<Finding[]> {
+  if (link.mirrors.length === 0) return []
   const described = await link.source.describeTopics(sourceTopicsOf(link), link.signal)
   const topics = new Map(described.map(topic => [topic.name, topic]))
-  for (const { sourceTopic, sourceTopicId } of link.mirrors) {
+  return link.mirrors.flatMap(({ mirrorTopic, sourceTopic, sourceTopicId }) => {
     const topic = topics.get(sourceTopic)
     if (!topic || !isSameTopicId(topic.topicId, sourceTopicId))
-      throw new CutoverFailure(`Source topic "${sourceTopic}" was deleted${topic ? ' and recreated' : ''}.`)
-    if (topic.mayRead === false) throw new CutoverFailure(`The link may no longer read source topic "${sourceTopic}".`)
-  }
+      return finding(
+        'FAILED',
+        mirrorTopic,
+        `Source topic "${sourceTopic}" was deleted${topic ? ' and recreated' : ''}.`,
+      )
+    if (topic.mayRead !== false) return []
+    return finding('FAILED', mirrorTopic, `The link may no longer read source topic "${sourceTopic}".`)
+  })
 }
 
 async function assertBlocked(link: CutoverLink, { blocksWrites, topics }: CutoverRecord): Promise<void> {

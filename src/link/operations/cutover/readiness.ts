@@ -16,6 +16,7 @@ import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
 import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
+import { checkSourceTopics } from './drain.ts'
 import { checkForwarding } from './forwarding-check.ts'
 import { checkSchemas } from './schema-checks.ts'
 import { readGroups } from './source-groups.ts'
@@ -64,6 +65,9 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   }
   const preview = link.previewPromote({ isPoll: false })
   const acls = link.source.describeAcls(link.signal)
+  const sourceTopics = checkSourceTopics(link).catch(error => [
+    finding('WARNING', 'source', `The source topics could not be described: ${messageOf(error)}.`),
+  ])
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   const autoCreates = link.configs.must('auto.create.mirror.topics.enable')
   const limits = { timeoutMs: request.timeoutMs ?? TIMEOUT_MS, quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS }
@@ -72,6 +76,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...checkLink(link),
       ...checkLeftoverBlocks(link, request),
       ...(await checkMirrors(link, await preview)),
+      ...(await sourceTopics),
     ]),
     run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored)),
     run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX)),

@@ -1,7 +1,7 @@
-/** Repeats the sync tasks that last had a problem, so that the readiness report does not fail for one that has ended. */
+/** Brings what a link knows up to date, so that the readiness report does not fail for a fault that has ended. */
 
 import type { Clock } from '../../../core/clock.ts'
-import type { GroupOffsetView } from '../../api/engine-api.ts'
+import type { GroupOffsetView, MirrorView } from '../../api/engine-api.ts'
 import { listedTasks, type TaskName } from '../../api/task-rows.ts'
 import type { LinkRuntime } from '../../runtime/link-runtime.ts'
 import { withDeadline } from '../../state/deadline.ts'
@@ -9,6 +9,12 @@ import { UNSYNCABLE } from './readiness.ts'
 
 const TIMEOUT_MS = 5000
 const GROUP_SYNCS: readonly TaskName[] = ['ConsumerOffsetSync', 'ShareGroupOffsetSync']
+/** After their cause has ended, these health reasons stay until the next fetch, which may wait for a backoff. */
+const UNTIL_NEXT_FETCH = new Set(['LAG_UNKNOWN', 'SOURCE_UNAVAILABLE', 'PARTITION_BLOCKED'])
+
+/** False while the link itself is down. The report then fails without a wait. */
+export const awaitsFetch = (runtime: LinkRuntime | undefined, { health }: MirrorView): boolean =>
+  runtime?.health.state === 'ACTIVE' && health.reasons.some(({ code }) => UNTIL_NEXT_FETCH.has(code))
 
 /** Never rejects. The last result of a task stands if its new run does not end in time. */
 export async function retrySyncs(
