@@ -10,7 +10,8 @@ import type { SourceConnectionSettings } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { isRetriable } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { FetchApi } from '../../protocol/messages/01-fetch.ts'
+import { FetchApi, type FetchRequest } from '../../protocol/messages/01-fetch.ts'
+import type { Input } from '../../protocol/schema/message.ts'
 import { checkEpochs, needsCheck } from './epoch-check.ts'
 import type { RequestedPartition } from './fetch-exchange.ts'
 import type { FetchThrottle } from './fetch-throttle.ts'
@@ -183,7 +184,7 @@ export class FetchSlot {
     let release = await this.#context.acquire(windowBytes, this.#signal)
     const requested = this.#take(connection)
     const hasWaitedLong = clock.monotonicMs() - (this.#throttledSinceMs ?? Number.POSITIVE_INFINITY) >= LONG_THROTTLE_MS
-    const waitMs = this.#ready.size > 0 || hasWaitedLong ? 0 : this.#pollMs()
+    let waitMs = this.#ready.size > 0 || hasWaitedLong ? 0 : this.#pollMs()
     if (requested.length === 0) return release()
     const { minBytes } = settings.fetch
     const partitionBytesMax = this.#window.shareBytes(requested.length, settings.fetch.partitionBytesMax)
@@ -192,11 +193,14 @@ export class FetchSlot {
       const topicIds = requested.map(({ route }) => route.topicId)
       const requesting = fetchVersionFor(connection, topicIds)
       const request = { ...this.#session.requestFor(requested, limits, requesting), rackId: settings.clientRack ?? '' }
-      const options = { version: requesting, timeoutMs: settings.fetch.timeoutMs + waitMs, signal: this.#signal }
+      const send = (next: Input<typeof FetchRequest>) => {
+        const options = { version: requesting, timeoutMs: settings.fetch.timeoutMs + waitMs, signal: this.#signal }
+        return connection.send(FetchApi, { ...next, maxWaitMs: waitMs }, options)
+      }
       let sentMs = clock.monotonicMs()
       const idleUntilMs = sentMs + Math.min(IDLE_MS_MAX, requested.length * IDLE_MS_PER_PARTITION)
-      let result = await connection.send(FetchApi, request, options)
-      while (waitMs === settings.fetch.waitMaxMs && clock.monotonicMs() < idleUntilMs && this.#isSteady(requested)) {
+      let result = await send(request)
+      while (waitMs > 0 && clock.monotonicMs() < idleUntilMs && this.#isSteady(requested)) {
         const repeated = this.#session.repeatIfEmpty(request, result.response)
         if (!repeated) break
         result.release()
@@ -205,7 +209,8 @@ export class FetchSlot {
         await turn()
         release = await this.#context.acquire(windowBytes, this.#signal)
         sentMs = clock.monotonicMs()
-        result = await connection.send(FetchApi, repeated, options)
+        waitMs = this.#ready.size > 0 ? 0 : this.#pollMs()
+        result = await send(repeated)
       }
       const { version, response } = result
       const receivedMs = clock.monotonicMs()
@@ -256,10 +261,10 @@ export class FetchSlot {
     }
   }
 
-  /** True if the slot has exactly these partitions, and none of their sinks waits for a first successful response. */
+  /** True if no other partition is ready, and none of these sinks waits for a first successful response. */
   #isSteady(requested: readonly RequestedPartition[]): boolean {
     return (
-      requested.length === this.members.size &&
+      this.#ready.size === 0 &&
       requested.every(({ partition }) => partition.phase === 'fetching' && partition.seen && !partition.awaitsResponse)
     )
   }
