@@ -10,8 +10,7 @@ import type { SourceConnectionSettings } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { isRetriable } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { FetchApi, type FetchRequest } from '../../protocol/messages/01-fetch.ts'
-import type { Input } from '../../protocol/schema/message.ts'
+import { FetchApi } from '../../protocol/messages/01-fetch.ts'
 import { checkEpochs, needsCheck } from './epoch-check.ts'
 import type { RequestedPartition } from './fetch-exchange.ts'
 import type { FetchThrottle } from './fetch-throttle.ts'
@@ -184,7 +183,7 @@ export class FetchSlot {
     let release = await this.#context.acquire(windowBytes, this.#signal)
     const requested = this.#take(connection)
     const hasWaitedLong = clock.monotonicMs() - (this.#throttledSinceMs ?? Number.POSITIVE_INFINITY) >= LONG_THROTTLE_MS
-    let waitMs = this.#ready.size > 0 || hasWaitedLong ? 0 : this.#pollMs()
+    const waitMs = this.#ready.size > 0 || hasWaitedLong ? 0 : this.#pollMs()
     if (requested.length === 0) return release()
     const { minBytes } = settings.fetch
     const partitionBytesMax = this.#window.shareBytes(requested.length, settings.fetch.partitionBytesMax)
@@ -193,14 +192,11 @@ export class FetchSlot {
       const topicIds = requested.map(({ route }) => route.topicId)
       const requesting = fetchVersionFor(connection, topicIds)
       const request = { ...this.#session.requestFor(requested, limits, requesting), rackId: settings.clientRack ?? '' }
-      const send = (next: Input<typeof FetchRequest>) => {
-        const options = { version: requesting, timeoutMs: settings.fetch.timeoutMs + waitMs, signal: this.#signal }
-        return connection.send(FetchApi, { ...next, maxWaitMs: waitMs }, options)
-      }
+      const options = { version: requesting, timeoutMs: settings.fetch.timeoutMs + waitMs, signal: this.#signal }
       let sentMs = clock.monotonicMs()
       const idleUntilMs = sentMs + Math.min(IDLE_MS_MAX, requested.length * IDLE_MS_PER_PARTITION)
-      let result = await send(request)
-      while (waitMs > 0 && clock.monotonicMs() < idleUntilMs && this.#isSteady(requested)) {
+      let result = await connection.send(FetchApi, request, options)
+      while (waitMs === settings.fetch.waitMaxMs && clock.monotonicMs() < idleUntilMs && this.#isSteady(requested)) {
         const repeated = this.#session.repeatIfEmpty(request, result.response)
         if (!repeated) break
         result.release()
@@ -209,8 +205,7 @@ export class FetchSlot {
         await turn()
         release = await this.#context.acquire(windowBytes, this.#signal)
         sentMs = clock.monotonicMs()
-        waitMs = this.#ready.size > 0 ? 0 : this.#pollMs()
-        result = await send(repeated)
+        result = await connection.send(FetchApi, repeated, options)
       }
       const { version, response } = result
       const receivedMs = clock.monotonicMs()
@@ -261,10 +256,10 @@ export class FetchSlot {
     }
   }
 
-  /** True if no other partition is ready, and none of these sinks waits for a first successful response. */
+  /** True if the slot has exactly these partitions, and none of their sinks waits for a first successful response. */
   #isSteady(requested: readonly RequestedPartition[]): boolean {
     return (
-      this.#ready.size === 0 &&
+      requested.length === this.members.size &&
       requested.every(({ partition }) => partition.phase === 'fetching' && partition.seen && !partition.awaitsResponse)
     )
   }

@@ -169,25 +169,3 @@ test('a large idle slot rarely visits its sinks, but delays neither records nor 
   await pass(1000)
   assert.equal(sinks[7]?.offset, 2)
 })
-
-test('the short polls beside a busy sink visit no idle sink, and end when that sink returns', async t => {
-  const { kafka, source, until, pass, clock } = await start(t)
-  kafka.addTopic('orders', Array(400).fill(1))
-  const sinks = Array.from({ length: 400 }, () => new FakeSink())
-  for (const [partition, sink] of sinks.entries()) source.fetcher.start('orders', partition, sink)
-  await until(() => sinks.every(sink => sink.calls > 0))
-  const [busy = assert.fail(), ...idle] = sinks
-  const done = Promise.withResolvers<void>()
-  busy.hold = done.promise
-  kafka.append('orders', 0, 1)
-  await until(() => busy.offset === 1)
-  const positions = idle.map(sink => t.mock.method(sink, 'position').mock)
-  await pass(200)
-  const visits = Math.max(...positions.map(position => position.callCount()))
-  kafka.append('orders', 0, 1)
-  done.resolve()
-  const returnedMs = clock.monotonicMs()
-  await until(() => busy.offset === 2)
-  assert.ok(visits <= 1, `${visits} visits`)
-  assert.ok(clock.monotonicMs() - returnedMs < 200, `${clock.monotonicMs() - returnedMs} ms`)
-})

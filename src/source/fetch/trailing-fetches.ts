@@ -7,6 +7,7 @@
  * return, and otherwise the partition returns to its slot, which also handles every error.
  */
 import type { TopicPartition } from '../../client/partition-requests.ts'
+import { sleep } from '../../core/clock.ts'
 import { offsetToWire } from '../../core/offset.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
 import type { FetchedBatches } from '../../link/ports/index.ts'
@@ -226,9 +227,9 @@ export class TrailingFetches {
 
   /** Undefined if the time is up first. */
   async #within<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
-    const late = Promise.withResolvers<undefined>()
-    const timer = this.#context.clock.after(ms, () => late.resolve(undefined))
-    return await Promise.race([promise, late.promise]).finally(() => timer.cancel())
+    const over = new AbortController()
+    const timeout = sleep(this.#context.clock, ms, over.signal).then(() => undefined)
+    return await Promise.race([promise, timeout]).finally(() => over.abort())
   }
 }
 
