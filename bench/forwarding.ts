@@ -35,6 +35,11 @@ const { values } = parseArgs({
 const roundTripMs = Number(values.rtt)
 const topics = Array.from({ length: Number(values.topics) }, (_, index) => `topic-${index}`)
 const [MEASURED, LOCAL, PARTITIONS] = ['measured', 'local', 8]
+/**
+ * producer-perf starts its clock when the last warmup record enters the buffer, and the default buffer would hold the
+ * whole warmup. This one holds six times the requests in flight.
+ */
+const BUFFER_BYTES = 4 * 1024 * 1024
 const modes = chosen('mode', MODES)
 const cases = chosen('case', ['latency', 'throughput', 'pause'])
 
@@ -83,7 +88,7 @@ async function measureThroughput(source: CutoverSource, destination: CutoverDest
   const records = Number(values.records)
   const measure = async (bootstrap: string): Promise<number> => {
     await waitUntilReady(destination.node, topics.length + 1)
-    const access = { bootstrap, properties: {} }
+    const access = { bootstrap, properties: { 'buffer.memory': String(BUFFER_BYTES) } }
     return await producerPerf({ access, topic: MEASURED, records, warmup: Math.ceil(records / 5), acks: 'all' })
   }
   const direct = await measure(source.distantBootstrap)
