@@ -9,6 +9,7 @@ import { spec, type TestEvent } from 'node:test/reporters'
 import { parseArgs } from 'node:util'
 import { commitOfBuild } from '../src/node/version.ts'
 import { missingForSuites } from '../test/support/requirements.ts'
+import { runStageProcess, SUMMARY } from '../test/support/runner/stage-process.ts'
 import {
   addedSeconds,
   allSuites,
@@ -85,23 +86,25 @@ reporter.pipe(process.stdout)
 
 if (group !== undefined) diagnostic(`this run rotates in ${describeGroup(group)}`)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
-await runInProcess('unit', ['src/**/*.test.ts', 'test/unit/**/*.test.ts'], UNIT_TIMEOUT_MS)
+// The unit tests use one core, and take about as long as the quick set. Other runs need both cores for their brokers.
+const isUnitBeside = isQuick && values.only === undefined && values.concurrency === undefined
+const unitBeside = isUnitBeside ? runStageProcess([import.meta.filename, '--only=unit']) : undefined
+if (unitBeside) diagnostic('the unit tests run beside the suites, and print their results last')
+else await runInProcess('unit', ['src/**/*.test.ts', 'test/unit/**/*.test.ts'], UNIT_TIMEOUT_MS)
 const mayBeExtra = ({ name }: PlannedSuite) => values.concurrency === undefined && WITHOUT_KAFKA.includes(name)
-if (runs('suites')) await runPool(suites, { concurrency, run: runSuite, mayBeExtra, hasIdleCore })
+if (runs('suites'))
+  await runPool(suites, { concurrency: unitBeside ? 1 : concurrency, run: runSuite, mayBeExtra, hasIdleCore })
+if (unitBeside) {
+  const { output, counts } = await unitBeside
+  reporter.write({ type: 'test:stdout', data: { file: import.meta.filename, message: output } })
+  addCounts(counts)
+}
 
-if (isQuick) diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about an hour')
-else for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
-for (const [label, count] of [
-  ['tests', totals.tests],
-  ['suites', totals.suites],
-  ['pass', totals.passed],
-  ['fail', totals.failed],
-  ['cancelled', totals.cancelled],
-  ['skipped', totals.skipped],
-  ['todo', totals.todo],
-  ['duration_ms', Math.round(performance.now() - startedMs)],
-] as const)
-  diagnostic(`${label} ${count}`)
+if (!isQuick) for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
+else if (values.only === undefined)
+  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about an hour')
+for (const [label, key] of Object.entries(SUMMARY)) diagnostic(`${label} ${totals[key]}`)
+diagnostic(`duration_ms ${Math.round(performance.now() - startedMs)}`)
 reporter.end()
 await new Promise(resolve => reporter.on('close', resolve).on('end', resolve))
 process.stdout.write('', () => process.exit(totals.failed + totals.cancelled > 0 || totals.tests === 0 ? 1 : 0))

@@ -2,6 +2,7 @@
 import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { runStageProcess } from '../support/runner/stage-process.ts'
 import {
   addedSeconds,
   allSuites,
@@ -119,4 +120,15 @@ test('the pool adds one of the permitted suites, and only after it has found a c
     strictEqual([...running.keys()].join(''), expected)
   }
   await pool
+})
+
+test("a stage's process adds its counts, and counts as a failure if it ends without a summary", async () => {
+  const summary = '✔ one\nℹ tests 3\nℹ pass 2\nℹ fail 1\nℹ duration_ms 5\n'
+  const failed = await runStageProcess(['-e', `process.stdout.write(${JSON.stringify(summary)}); process.exitCode = 1`])
+  deepStrictEqual(
+    [failed.output, failed.counts['tests'], failed.counts['passed'], failed.counts['failed']],
+    ['✔ one\n', 3, 2, 1],
+  )
+  const crashed = await runStageProcess(['-e', "process.kill(process.pid, 'SIGKILL')"])
+  deepStrictEqual([crashed.counts['tests'], crashed.counts['failed']], [0, 1])
 })
