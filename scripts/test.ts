@@ -9,7 +9,7 @@ import { spec, type TestEvent } from 'node:test/reporters'
 import { parseArgs } from 'node:util'
 import { commitOfBuild } from '../src/node/version.ts'
 import { missingForSuites } from '../test/support/requirements.ts'
-import { runStageProcess, SUMMARY } from '../test/support/runner/stage-process.ts'
+import { runStageProcess, SUMMARY, SUMMARY_LABEL } from '../test/support/runner/stage-process.ts'
 import {
   addedSeconds,
   allSuites,
@@ -37,7 +37,7 @@ const UNIT_TIMEOUT_MS = 60_000
 const STAGES = ['check', 'unit', 'suites']
 
 /** What the process of each suite says at its end; figures that a test tells are shown. */
-const COUNT = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/
+const COUNT = new RegExp(`^${SUMMARY_LABEL} [\\d.]+$`)
 
 const { values, positionals } = parseArgs({
   options: {

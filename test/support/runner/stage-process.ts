@@ -19,7 +19,8 @@ export interface StageResult {
   readonly counts: Record<string, number>
 }
 
-const SUMMARY_LINE = new RegExp(`^ℹ (${Object.keys(SUMMARY).join('|')}|duration_ms) (\\d+)\\n`, 'gm')
+export const SUMMARY_LABEL = `(${Object.keys(SUMMARY).join('|')}|duration_ms)`
+const SUMMARY_LINE = new RegExp(`^ℹ ${SUMMARY_LABEL} (\\d+)\\n`, 'gm')
 
 /** A process that fails without a failed test, as after a crash, counts as one failure. */
 export async function runStageProcess(args: readonly string[]): Promise<StageResult> {
