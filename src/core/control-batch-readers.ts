@@ -2,4 +2,4 @@
 
 /** A sentence for a topic that gets markers although its source has none at those offsets. */
 export const CONTROL_BATCH_READERS: string =
-  'segmentio/kafka-go and kafka-python 2.0.2 or older deliver each marker as a message.'
+  'segmentio/kafka-go and kafka-python before 2.0.6 deliver each marker as a message.'
