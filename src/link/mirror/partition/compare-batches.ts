@@ -188,6 +188,16 @@ export async function lastBatchBelow(log: ReadableLog, offset: number): Promise<
   return undefined
 }
 
+/**
+ * The end of the local batches that lie wholly below `offset`, or the log start if there are none. A truncation to this
+ * offset keeps every batch that a source which starts at `offset` cannot return again.
+ */
+export async function endOfBatchesBelow(log: ReadableLog, offset: number): Promise<number> {
+  const last = await lastBatchBelow(log, offset)
+  const whole = last && last.lastOffset >= offset ? await lastBatchBelow(log, last.baseOffset) : last
+  return whole ? whole.lastOffset + 1 : log.state().logStartOffset
+}
+
 /** The batch of the mirror that holds this offset, or else the next one. */
 export async function firstBatchFrom(log: ReadableLog, offset: number): Promise<BatchHeader | undefined> {
   if (offset >= log.state().logEndOffset) return undefined

@@ -1,7 +1,7 @@
 /** Finds the divergence point of a mirror and its truncated source. Epochs narrow the search, and CRCs decide. */
 import { type EpochEnd, SourceError } from '../../ports/index.ts'
 import type { EpochRange } from '../../state/records/source-epochs-record.ts'
-import { type BothCopies, compareBatch, lastBatchBelow, queryBounds } from './compare-batches.ts'
+import { type BothCopies, compareBatch, endOfBatchesBelow, lastBatchBelow, queryBounds } from './compare-batches.ts'
 import { endOfEpoch } from './epoch-ledger.ts'
 import { lastSharedBatch } from './last-shared-batch.ts'
 
@@ -34,9 +34,9 @@ export async function findDivergencePoint(
   const common = await lastSharedBatch(copies, offset, bounds)
   // The point must not lie inside an offset gap, where the source may have a batch that begins below it.
   if (common) return { offset: common.batch.lastOffset + 1, verified: true }
-  const kept = await lastBatchBelow(log, Math.min(offset, bounds.earliest))
-  if (kept && kept.lastOffset < bounds.earliest) return { offset: kept.lastOffset + 1, verified: false }
-  return { offset: logStartOffset, verified: true }
+  // Nothing shows that the batches which the source has deleted differ, and the mirror may hold their only copy.
+  const kept = await endOfBatchesBelow(log, Math.min(offset, bounds.earliest))
+  return { offset: kept, verified: kept === logStartOffset }
 }
 
 /** The divergence point according to the epochs, or the log end offset if they show none. */

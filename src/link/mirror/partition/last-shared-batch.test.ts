@@ -1,9 +1,10 @@
 /** The last batch that two logs have in common: in logs that both were compacted, and with few comparisons. */
 
-import { equal, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { batchAt } from '../../fakes/engine-fixture.ts'
 import { batchesFrom, copiesOf, endOf } from '../../fakes/two-copies.ts'
 import { queryBounds } from './compare-batches.ts'
 import { findDivergencePoint } from './divergence-point.ts'
@@ -40,4 +41,10 @@ test('a source that differs in thousands of batches of one epoch is compared a f
   ok(found && typeof found !== 'string')
   equal(found.offset, endOf(common))
   ok(requested.times < 80, `${requested.times} questions`)
+})
+
+test('a batch that differs at the log start of the source does not take the older batches with it', async () => {
+  const ours = [batchAt(0, 5), batchAt(5, 5), batchAt(10, 5)]
+  const { copies } = copiesOf(ours, [batchAt(10, 8, { producerId: 5n })], { earliest: 12 })
+  deepEqual(await findDivergencePoint(copies, []), { offset: 10, verified: false })
 })

@@ -77,3 +77,12 @@ test('nothing is cut off a log that ends where the other one goes on', async () 
   ok(typeof found !== 'string')
   deepEqual([found.offset, found.warnings], [10, []])
 })
+
+test('a compacted log that is mirrored again keeps the batches that the remote cluster has deleted', async () => {
+  const ours = [batchAt(0, 5), batchAt(5, 5), batchAt(10, 3)]
+  const theirs = [batchAt(5, 5), batchAt(10, 4, { producerId: 5n })]
+  const found = await findTruncationOffset(copiesOf(ours, theirs, { cleanedOffset: 12, earliest: 7 }).copies, 10)
+  ok(typeof found !== 'string')
+  equal(found.offset, 5)
+  match(found.warnings.join(), /truncated to offset 5 and mirrored again/)
+})

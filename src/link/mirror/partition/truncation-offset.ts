@@ -3,7 +3,13 @@
  * decide. Changes nothing.
  */
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { type BothCopies, lastBatchBelow, queryBounds, type SourceBounds } from './compare-batches.ts'
+import {
+  type BothCopies,
+  endOfBatchesBelow,
+  lastBatchBelow,
+  queryBounds,
+  type SourceBounds,
+} from './compare-batches.ts'
 import { lastSharedBatch } from './last-shared-batch.ts'
 
 export interface TruncationOffset {
@@ -31,13 +37,13 @@ export async function findTruncationOffset(copies: BothCopies, limit: number): P
     : []
   const offset = last.isTop && upTo === logEndOffset ? logEndOffset : last.end
   // Local compaction may have removed older values in favor of records that are now truncated. The remote cluster may
-  // still have those values, so a partial truncation would lose keys.
+  // still have those values, so a partial truncation would lose keys. What it has deleted cannot be mirrored again.
   const compactedTo = offset < logEndOffset ? await copies.log.compactedTo() : 0
   if (compactedTo > offset) {
-    warnings.push(
-      `the local log was compacted up to offset ${compactedTo}, so it is fully truncated and mirrored again`,
-    )
-    return { offset: logStartOffset, sourceEpoch: undefined, warnings }
+    const kept = await endOfBatchesBelow(copies.log, Math.min(offset, bounds.earliest))
+    const extent = kept > logStartOffset ? `truncated to offset ${kept}` : 'fully truncated'
+    warnings.push(`the local log was compacted up to offset ${compactedTo}, so it is ${extent} and mirrored again`)
+    return { offset: kept, sourceEpoch: undefined, warnings }
   }
   return { offset, sourceEpoch: await sourceEpochBelow(copies, offset, bounds), warnings }
 }
