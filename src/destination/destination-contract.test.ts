@@ -102,7 +102,7 @@ async function joined(t: TestContext): Promise<DestinationAdapter> {
       clock: new ManualClock(),
       logger: silentLogger,
     }),
-    barrier: { raiseAbove: async () => {}, mayBeInUse: () => true },
+    barrier: { raiseAbove: async () => {}, mayBeInUse: () => true, settled: async () => {} },
     reclaim: { reclaim: async () => {}, beginEpoch: async () => {} },
     groups: {
       read: groupId => local.groups.offsets(groupId),

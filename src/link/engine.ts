@@ -35,6 +35,7 @@ import {
   type DestinationAdmin,
   NotLinkCoordinator,
   type OpenSchemaSync,
+  type ReservedProducerIds,
   type SecretBox,
   type SourceClusterFactory,
   type StateLog,
@@ -54,7 +55,7 @@ import { KeyedQueues } from './state/keyed-queues.ts'
 import { LinkChanges } from './state/link-changes.ts'
 import { MirrorChanges, type MirrorId } from './state/mirror-changes.ts'
 import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
-import { decodeStateRecord } from './state/records/record-codec.ts'
+import { decodeStateRecord, reservedIdsStateRecord } from './state/records/record-codec.ts'
 import { StateJournal } from './state/state-journal.ts'
 import { ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
 import { groupOffsetViews } from './views/group-view.ts'
@@ -78,6 +79,10 @@ export class Engine implements api.LinkEngine {
   readonly lagHistory: LagHistory
   readonly #publisher: StatusPublisher | undefined
   readonly fences: MirrorFences
+  readonly reservedProducerIds: ReservedProducerIds = {
+    read: () => this.#desired.reservedProducerIds,
+    write: ranges => this.#context.journal.append([reservedIdsStateRecord(ranges)]),
+  }
   /** The broker's port for Produce requests to mirrors. */
   readonly forwarding: Forwarder
   /** Serves the calls of a link coordinator on another node. */
@@ -354,7 +359,7 @@ export class Engine implements api.LinkEngine {
       if (change.kind === 'unreadable' || change.kind === 'garbage')
         this.#context.logger.error('a state record cannot be read', { reason: change.reason })
       // Epoch records are frequent, and need no reconciliation.
-      if (change.kind !== 'source-epochs' && change.kind !== 'coordinator') matters = true
+      if (!['source-epochs', 'coordinator', 'reserved-ids'].includes(change.kind)) matters = true
     }
     if (matters) this.forwarding.recordsChanged()
     if (!matters || !this.#unsubscribe) return

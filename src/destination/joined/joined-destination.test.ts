@@ -48,7 +48,7 @@ function fixture(options: { nodes: number[] }) {
       guard: async (topic: string) => void guarded.push(topic),
       unguard: async (topic: string) => void guarded.push(`not ${topic}`),
     } as unknown as JoinedFence,
-    barrier: { raiseAbove: unused, mayBeInUse: unused },
+    barrier: { raiseAbove: unused, mayBeInUse: unused, settled: unused },
     reclaim: { reclaim: unused, beginEpoch: unused },
     nodeLogs: { call: unused },
     client: {

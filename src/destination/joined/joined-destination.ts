@@ -39,6 +39,7 @@ import { joinedView } from './joined-view.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
 import { type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
+import { previewWithResetMarkers } from './reset-marker-preview.ts'
 import type { TransactionAborts } from './transaction-aborts.ts'
 
 export interface JoinedDestinationOptions extends ClusterDestinationOptions {
@@ -46,7 +47,7 @@ export interface JoinedDestinationOptions extends ClusterDestinationOptions {
   readonly reclaim: LogReclaim
   readonly client: KafkaBrokerLogOptions['client']
   readonly nodeLogs: Pick<NodeLogs, 'call'>
-  readonly barrier: Pick<ProducerIdBarrier, 'raiseAbove' | 'mayBeInUse'>
+  readonly barrier: Pick<ProducerIdBarrier, 'raiseAbove' | 'mayBeInUse' | 'settled'>
   readonly transactions: Pick<TransactionAborts, 'abort'>
   readonly groups: Pick<GroupRequests, 'read' | 'commit' | 'readShareStarts' | 'setShareStarts'>
   readonly brokers: Connections
@@ -78,7 +79,7 @@ export class JoinedDestination extends ClusterDestination implements Destination
       appendAbortMarkers: (topicId, partition) => this.appendAbortMarkers(topicId, partition),
       transfer: fence,
     }
-    this.handOver = producerHandOver({
+    const handOver = producerHandOver({
       openLog: (topicId, partition) => this.openLog(topicId, partition),
       mayUseProducerId: id => barrier.mayBeInUse(id),
       raiseProducerIds: (highest, mirrored) => barrier.raiseAbove([highest, ...mirrored]),
@@ -91,6 +92,16 @@ export class JoinedDestination extends ClusterDestination implements Destination
         takeOver: this.takeover.takeOver,
       },
     })
+    const previewLogs = previewWithResetMarkers({
+      previewLogs: handOver.previewLogs,
+      barrier,
+      producersAtLeader: async (topicId, partition) => {
+        const topic = options.controller.image.topics.get(topicId)
+        const leader = topic?.partitions[partition]?.leader ?? -1
+        return topic && leader >= 0 ? await options.client.producerStates(leader, topic.name, partition) : []
+      },
+    })
+    this.handOver = { ...handOver, previewLogs }
     this.replication = joinedReplication({ ...options, image: () => options.controller.image })
   }
 

@@ -1,4 +1,5 @@
 /** The port for `__lockstep_state`, the engine's only database, and for the leadership that permits writes to it. */
+import type { IdRange } from '../../core/id-ranges.ts'
 import type { Uuid } from '../../core/uuid.ts'
 
 export interface StateRecord {
@@ -76,4 +77,11 @@ export interface StateLog {
   /** Delivers proposals while this node coordinates. A proposal may be repeated, and a refusal gets no response. */
   onProposal?(listener: (proposal: StateProposal) => Promise<void>): void
   close(): Promise<void>
+}
+
+/** The producer ids of this cluster that no producer can have, which the state topic keeps for the destination. */
+export interface ReservedProducerIds {
+  read(): readonly IdRange[]
+  /** Replaces them. Rejects unless this node is the link coordinator. */
+  write(ranges: readonly IdRange[]): Promise<void>
 }

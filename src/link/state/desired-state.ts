@@ -1,4 +1,5 @@
 /** The state that the replayed records of `__lockstep_state` describe. Only `apply` changes it, so all nodes agree. */
+import type { IdRange } from '../../core/id-ranges.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
@@ -42,11 +43,15 @@ export class DesiredState {
   readonly #creatingLinks = new Set<Uuid>()
   #garbage: string | undefined
   #secretKeyId: string | undefined
+  #reservedProducerIds: readonly IdRange[] = []
 
   apply(change: StateChangeRecord): void {
     switch (change.kind) {
       case 'coordinator':
         this.#secretKeyId = change.keyId ?? this.#secretKeyId
+        return
+      case 'reserved-ids':
+        this.#reservedProducerIds = change.ranges
         return
       case 'garbage':
         this.#garbage = change.reason
@@ -82,6 +87,10 @@ export class DesiredState {
   /** The id of the cluster's secret key, as a coordinator last recorded it. */
   get secretKeyId(): string | undefined {
     return this.#secretKeyId
+  }
+
+  get reservedProducerIds(): readonly IdRange[] {
+    return this.#reservedProducerIds
   }
 
   links(): MapIterator<LinkRecord> {

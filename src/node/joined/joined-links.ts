@@ -13,7 +13,7 @@ import { NodeLogs } from '../../destination/joined/other-node-log.ts'
 import { OwnTopic } from '../../destination/joined/own-topic.ts'
 import { keptTopicConfigs, stateTopicName } from '../../destination/state-topic.ts'
 import { type Engine, statusTopicName } from '../../link/index.ts'
-import type { WriteStatus } from '../../link/ports/index.ts'
+import type { ReservedProducerIds, WriteStatus } from '../../link/ports/index.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { topicByName } from '../../metadata/metadata-image.ts'
 import type { Forwarding, TunnelEndpoint } from '../../rest/ports.ts'
@@ -39,7 +39,7 @@ const inboxConfigs: ReadonlyMap<string, string> = new Map([
 
 /** What is made hears of the cluster's metadata, behind the replicas. */
 export async function joinedLinks(
-  of: Omit<DestinationParts, 'coordinates' | 'fences' | 'nodeLogs'> & {
+  of: Omit<DestinationParts, 'coordinates' | 'fences' | 'nodeLogs' | 'reservedIds'> & {
     readonly forwarding: Forwarding
     readonly proposalSignatures: ProposalSignatures
     readonly observe: NonNullable<KafkaSourceOptions['observe']>
@@ -64,13 +64,18 @@ export async function joinedLinks(
     forwarding,
   })
   const nodeLogs = new NodeLogs({ send: (node, requests) => nodes.logs(node, requests) })
-  const destination = await openDestination({ ...of, nodeLogs, coordinates, fences: () => engine.fences }, startup)
+  let reserved: ReservedProducerIds | undefined
+  const destination = await openDestination(
+    { ...of, nodeLogs, coordinates, fences: () => engine.fences, reservedIds: () => reserved },
+    startup,
+  )
   const statusLog = new NetworkTopicLog({
     ...of,
     ...ownTopic(of, { name: statusTopicName, configs: keptTopicConfigs }),
   })
   const addresses = brokerAddresses(controller, { listen: settings.listeners.listen, hasOtherNodes: true })
   const { engine, tunnels } = await linkEngine({ ...of, addresses, stateLog, statusLog, destination, nodes })
+  reserved = engine.reservedProducerIds
   const nodeCalls = nodeCallService(controller, { engine, destination })
   return { engine, tunnels, destination, nodeCalls, outdatedState: () => stateLog.outdatedReason() }
 }

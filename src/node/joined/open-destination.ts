@@ -15,10 +15,11 @@ import { JoinedDestination } from '../../destination/joined/joined-destination.t
 import { JoinedFence, type JoinedFenceOptions } from '../../destination/joined/joined-fence.ts'
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import { MirrorReclaim, type MirrorReclaimOptions } from '../../destination/joined/mirror-reclaim.ts'
+import { mirroredProducerIds } from '../../destination/joined/mirrored-producer-ids.ts'
 import type { NodeLogs } from '../../destination/joined/other-node-log.ts'
 import { ProducerIdBarrier } from '../../destination/joined/producer-id-barrier.ts'
 import { TransactionAborts } from '../../destination/joined/transaction-aborts.ts'
-import type { WriteStatus } from '../../link/ports/index.ts'
+import type { ReservedProducerIds, WriteStatus } from '../../link/ports/index.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import type { BrokerConnections } from '../../replica/broker-connections.ts'
@@ -40,6 +41,8 @@ export interface DestinationParts {
   readonly nodeLogs: Pick<NodeLogs, 'call'>
   /** Why this node's metadata may be outdated. */
   readonly staleReason: () => string | undefined
+  /** Undefined until the engine exists. */
+  readonly reservedIds: () => ReservedProducerIds | undefined
   /** Looked up when it is needed: the engine is made with the destination. */
   readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch'> &
     Pick<JoinedFenceOptions, 'kindOf'> & { isMirroring(topicId: Uuid): boolean }
@@ -59,11 +62,15 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   const fence = new JoinedFence({ brokerId, controller, client, replicas, security, kindOf, clock, logger })
   const forwards = (topicId: Uuid) => kindOf(topicId) === 'forwarding' && fences().isMirroring(topicId)
   const epochBump = new EpochBump({ brokerId, controller, forwards, logger })
-  const mirroredIds = (): bigint[] =>
-    [...replicas.partitions]
-      .filter(({ topicId, topic }) => parts.statusOf(topicId, topic).kind === 'mirror')
-      .map(({ log }) => log.maxProducerId)
-  const barrier = new ProducerIdBarrier({ controller, mirroredIds, clock, logger })
+  const mirroredIds = mirroredProducerIds({
+    ...parts,
+    brokerId,
+    image,
+    replicas: () => replicas.partitions,
+    isMirror: (topicId, topic) => parts.statusOf(topicId, topic).kind === 'mirror',
+    openNodeLog: (topicId, partition) => destination.openNodeLog(topicId, partition),
+  })
+  const barrier: ProducerIdBarrier = new ProducerIdBarrier({ ...parts, brokers: connections, mirroredIds })
   startup.onStop('producer id barrier', () => barrier.close())
   const destination = new JoinedDestination({
     ...{ brokerId, file, controller, replicas, hasAuthorizer, random, fence, client, nodeLogs: parts.nodeLogs },

@@ -1,4 +1,5 @@
 /** Encodes and decodes state records. A value is its version (int16) and a body. Newer versions are unreadable. */
+import type { IdRange } from '../../../core/id-ranges.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import {
@@ -18,6 +19,7 @@ import {
 import type { MirrorRecord } from './mirror-record.ts'
 import { decodeMirrorRecord, encodeMirrorRecord, mirrorRecordVersion } from './mirror-record-codec.ts'
 import { decodeOwnedAcl, encodeOwnedAcl, type OwnedAclRecord, ownedAclVersion } from './owned-acl-record.ts'
+import { decodeReservedIds, encodeReservedIds, reservedIdsVersion } from './reserved-ids-record.ts'
 import {
   decodeSourceEpochs,
   encodeSourceEpochs,
@@ -33,6 +35,7 @@ import {
   mirrorKey,
   ownedAclKey,
   recordKinds,
+  reservedIdsKey,
   type StateKey,
   sourceEpochsKey,
 } from './state-key.ts'
@@ -41,6 +44,7 @@ import {
 export type StateChangeRecord =
   /** `keyId` identifies the key that encrypts the cluster's secrets. Undefined if the coordinator recorded none. */
   | { readonly kind: 'coordinator'; readonly keyId: string | undefined }
+  | { readonly kind: 'reserved-ids'; readonly ranges: readonly IdRange[] }
   | { readonly kind: 'link'; readonly record: LinkRecord }
   | { readonly kind: 'mirror'; readonly record: MirrorRecord }
   | { readonly kind: 'mirror-creation'; readonly record: MirrorCreationRecord }
@@ -85,6 +89,9 @@ export const ownedAclStateRecord = (owned: OwnedAclRecord): StateRecord =>
 export const coordinatorStateRecord = (keyId?: string): StateRecord =>
   record(coordinatorKey, keyId === undefined ? 0 : 1, Buffer.from(keyId ?? ''))
 
+export const reservedIdsStateRecord = (ranges: readonly IdRange[]): StateRecord =>
+  record(reservedIdsKey, reservedIdsVersion, encodeReservedIds(ranges))
+
 export const tombstone = (key: StateKey): StateRecord => ({ key: encodeStateKey(key), value: null })
 
 /** Never throws: an unreadable record is returned with its key. */
@@ -122,6 +129,7 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
     case recordKinds.ownedAcl:
       return { kind: 'owned-acl', record: decodeOwnedAcl(body, key.scope) }
     default:
+      if (key.name === reservedIdsKey.name) return { kind: 'reserved-ids', ranges: decodeReservedIds(body) }
       return { kind: 'coordinator', keyId: version === 0 ? undefined : body.toString() }
   }
 }

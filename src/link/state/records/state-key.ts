@@ -37,6 +37,8 @@ export const decodeStateKey = (key: Buffer): StateKey => keyTable.decode(key, 0)
 
 export const coordinatorKey: StateKey = { kind: recordKinds.coordinator, scope: ZERO_UUID, name: '', partition: -1 }
 
+export const reservedIdsKey: StateKey = { ...coordinatorKey, name: 'reserved-producer-ids' }
+
 export const linkKey = (linkId: Uuid): StateKey => ({ kind: recordKinds.link, scope: linkId, name: '', partition: -1 })
 
 export const mirrorKey = (linkId: Uuid, mirrorTopic: string): StateKey => ({

@@ -1,0 +1,22 @@
+/**
+ * Records the producer ids of this cluster that nodes have taken, and that no producer can therefore have. It has the
+ * kind and version of the coordinator's no-op, whose body earlier releases ignore.
+ */
+import type { IdRange } from '../../../core/id-ranges.ts'
+import { array, int64, struct } from '../../../protocol/schema/field.ts'
+import { message } from '../../../protocol/schema/message.ts'
+
+export const reservedIdsVersion = 0
+
+const table = message({
+  name: 'LockstepReservedProducerIdsValue',
+  versions: '0',
+  flexibleFrom: 0,
+  fields: { ranges: array(struct({ first: int64(), end: int64() })) },
+})
+
+export const encodeReservedIds = (ranges: readonly IdRange[]): Buffer =>
+  table.encode({ ranges: [...ranges] }, reservedIdsVersion)
+
+/** Throws DecodeError. */
+export const decodeReservedIds = (body: Buffer): readonly IdRange[] => table.decode(body, reservedIdsVersion).ranges
