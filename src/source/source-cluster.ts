@@ -29,6 +29,7 @@ import type {
   SourceSurvey,
   SourceTopic,
   SourceTopicConfig,
+  TransactionalWriters,
 } from '../link/ports/index.ts'
 import { FrameBuffers } from '../network/frame-buffers.ts'
 import { committedBatches } from '../protocol/batches/committed-batches.ts'
@@ -198,6 +199,13 @@ class KafkaSourceCluster implements SourceCluster {
       const described = await this.#client.describeTopic(topic, stop)
       return await this.#transactions.open(described, partitions, stop)
     }, signal)
+  }
+
+  transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters> {
+    return this.#bounded.run(
+      async stop => await this.#transactions.writers(await this.#client.describeTopic(topic, stop), stop),
+      signal,
+    )
   }
 
   async describeAcls(signal?: AbortSignal): Promise<ClusterAcls> {

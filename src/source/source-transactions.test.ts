@@ -47,3 +47,32 @@ test('a source that lacks or denies DescribeProducers leaves the transactions un
   ])
   deepEqual(await partitionsWithTransactions(ErrorCode.TOPIC_AUTHORIZATION_FAILED), [[], 'authorization'])
 })
+
+/** Producer 1 is idempotent, 2 has ended a transaction, and 3 has its first one open. Broker 1 lists `listed`. */
+async function writersOf(listed: readonly bigint[], coordinatorError: number = ErrorCode.NONE) {
+  const activeProducers = [
+    { producerId: 1n, coordinatorEpoch: -1, currentTxnStartOffset: -1n, lastTimestamp: 0n },
+    { producerId: 2n, coordinatorEpoch: 0, currentTxnStartOffset: -1n, lastTimestamp: 0n },
+    { producerId: 3n, coordinatorEpoch: -1, currentTxnStartOffset: 5n, lastTimestamp: 0n },
+  ]
+  const to = async (broker: number) => ({
+    send: async () => ({
+      response: {
+        topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, errorCode: ErrorCode.NONE, activeProducers }] }],
+        errorCode: broker === 1 ? ErrorCode.NONE : coordinatorError,
+        transactionStates: broker === 1 ? listed.map(id => ({ producerId: id, transactionalId: `app-${id}` })) : [],
+      },
+    }),
+  })
+  const brokers = [1, 2].map(id => ({ id, host: 'h', port: 9092, rack: null }))
+  const topic = { name: 'orders', partitions: [{ partition: 0, leader: 1 }] } as unknown as SourceTopic
+  const found = await new SourceTransactions({ brokers }, { to } as unknown as Connections).writers(topic)
+  return [found.transactionalIds, found.unnamed, found.error !== undefined]
+}
+
+test('the writers of a topic include ended transactions, and a producer that no coordinator lists is counted', async () => {
+  const loading = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+  deepEqual(await writersOf([2n, 3n], loading), [['app-2', 'app-3'], 0, false])
+  deepEqual(await writersOf([2n]), [['app-2'], 1, false])
+  deepEqual(await writersOf([2n], loading), [['app-2'], 1, true])
+})

@@ -1,15 +1,24 @@
-/** Finds the open transactions in partitions of a source cluster, and their transactional ids (KIP-664). */
+/** Finds the open transactions and the transactional ids in partitions of a source cluster (KIP-664). */
 import { BrokerError } from '../client/broker-error.ts'
 import { listTransactions } from '../client/cluster-requests.ts'
-import { describeProducers } from '../client/partition-requests.ts'
+import { describeProducers, type ProducerState } from '../client/partition-requests.ts'
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { type Connections, perBroker } from '../client/shared-requests.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
 import { partitionOf } from '../client/topic-directory.ts'
-import type { DescribedTransactions, SourceFailure, SourceTopic, SourceTransaction } from '../link/ports/index.ts'
+import type {
+  DescribedTransactions,
+  SourceFailure,
+  SourceTopic,
+  SourceTransaction,
+  TransactionalWriters,
+} from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 
 const permanentFailures: ReadonlySet<SourceFailure> = new Set(['unsupported-version', 'authorization', 'protocol'])
+
+/** Per topic. A Flink job uses a new transactional id for each subtask and checkpoint. */
+const WRITERS_MAX = 2000
 
 export class SourceTransactions {
   readonly #pool: Pick<BrokerPool, 'brokers'>
@@ -33,11 +42,41 @@ export class SourceTransactions {
     return { transactions: fulfilled(results), error: failures[0] }
   }
 
-  async #openIn(topic: SourceTopic, partition: number, signal?: AbortSignal): Promise<SourceTransaction[]> {
+  /** Never rejects. */
+  async writers(topic: SourceTopic, signal?: AbortSignal): Promise<TransactionalWriters> {
+    const described = await Promise.allSettled(
+      topic.partitions.map(async ({ partition }) =>
+        (await this.#producersOf(topic, partition, signal)).filter(isTransactional),
+      ),
+    )
+    const newestFirst = fulfilled(described).sort((a, b) => Number(b.lastTimestamp - a.lastTimestamp))
+    const producerIds = [...new Set(newestFirst.map(({ producerId }) => producerId))]
+    const requested = producerIds.slice(0, WRITERS_MAX)
+    const lists = await Promise.allSettled(
+      this.#pool.brokers.flatMap(({ id }) =>
+        requested.map(producerId => this.#listTransactions(id, producerId, signal)),
+      ),
+    )
+    const names = new Map(fulfilled(lists).map(({ producerId, transactionalId }) => [producerId, transactionalId]))
+    const unnamed = requested.length - names.size
+    // A coordinator that failed does not matter if the others have named every producer.
+    const failed = [...described, ...(unnamed > 0 ? lists : [])].find(result => result.status === 'rejected')
+    const truncated =
+      producerIds.length > requested.length
+        ? new Error(`only the latest ${WRITERS_MAX} of ${producerIds.length} transactional producers were looked up`)
+        : undefined
+    return { transactionalIds: [...names.values()], unnamed, error: failed ? sourceErrorOf(failed.reason) : truncated }
+  }
+
+  async #producersOf(topic: SourceTopic, partition: number, signal?: AbortSignal): Promise<ProducerState[]> {
     const leader = partitionOf(topic, partition)?.leader ?? -1
     if (leader < 0)
       throw new BrokerError(`DescribeProducers for ${topic.name}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE)
-    const producers = await this.#describeProducers(leader, { topic: topic.name, partition }, signal)
+    return await this.#describeProducers(leader, { topic: topic.name, partition }, signal)
+  }
+
+  async #openIn(topic: SourceTopic, partition: number, signal?: AbortSignal): Promise<SourceTransaction[]> {
+    const producers = await this.#producersOf(topic, partition, signal)
     const transactions = producers.map(async ({ producerId, transactionStart: startOffset, lastTimestamp }) => {
       if (startOffset === undefined) return []
       // Any broker may be the coordinator.
@@ -50,6 +89,9 @@ export class SourceTransactions {
     return (await Promise.all(transactions)).flat()
   }
 }
+
+const isTransactional = ({ coordinatorEpoch, transactionStart }: ProducerState): boolean =>
+  coordinatorEpoch >= 0 || transactionStart !== undefined
 
 const fulfilled = <T>(results: readonly PromiseSettledResult<readonly T[]>[]): T[] =>
   results.flatMap(result => (result.status === 'fulfilled' ? result.value : []))

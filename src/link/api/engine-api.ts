@@ -268,6 +268,8 @@ export interface AlterMirrorRow {
   readonly retentionBytesAtRisk?: number
   /** Failover: the source's producer ids that this cluster may have issued too. Their producer state is cleared. */
   readonly overlappingProducerIds?: readonly number[]
+  /** Those `warnings` of a promote's dry run that are about the destination. The readiness report repeats them. */
+  readonly handOverWarnings?: readonly string[]
   /** Restore: the number of records that only this cluster has, and that are truncated. */
   readonly messagesTruncated?: number
   /** Restore: the same by partition. The offset is -1 if nothing is truncated. */

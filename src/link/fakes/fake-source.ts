@@ -211,6 +211,12 @@ export class FakeSource implements SourceClusterFactory {
         })
         return { transactions }
       },
+      transactionalWriters: async topic => {
+        this.#beforeRequest()
+        if (this.producersError) return { transactionalIds: [], unnamed: 0, error: this.producersError }
+        const ids = this.topics.get(topic)?.partitions.flatMap(({ transactionalId }) => transactionalId ?? [])
+        return { transactionalIds: [...new Set(ids)], unnamed: 0 }
+      },
       describeAcls: async () => {
         this.#beforeRequest()
         return this.acls

@@ -8,7 +8,7 @@ import type { EpochEnd, SourceFetcher } from './fetch-sink.ts'
 import type { SourceGroups } from './group-ports.ts'
 import type { SourceConnectionSettings } from './source-settings.ts'
 import type { SourceProbe, SourceSurvey } from './source-survey.ts'
-import type { DescribedTransactions } from './transaction-ports.ts'
+import type { DescribedTransactions, TransactionalWriters } from './transaction-ports.ts'
 import type { Tunnels } from './tunnel-ports.ts'
 
 export interface SourceClusterFacts {
@@ -100,6 +100,7 @@ export interface SourceCluster extends SourceGroups {
   ): Promise<EpochEnd>
   /** The open transactions in these partitions. A source may not support or permit the request. */
   openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions>
+  transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters>
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>
   readonly fetcher: SourceFetcher
   readonly admin: SourceAdmin

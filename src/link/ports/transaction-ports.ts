@@ -28,6 +28,15 @@ export interface DescribedTransactions {
   readonly error?: SourceError | undefined
 }
 
+/** The transactional producers for which the leaders of a source topic have state, by default for a day. */
+export interface TransactionalWriters {
+  readonly transactionalIds: readonly string[]
+  /** The number of such producers that no transaction coordinator listed. */
+  readonly unnamed: number
+  /** Set if a leader or a coordinator could not be queried. The result is then incomplete. */
+  readonly error?: unknown
+}
+
 /** The result of a request to abort transactions. */
 export interface AbortedTransactions {
   readonly aborted: number

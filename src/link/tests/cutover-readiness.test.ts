@@ -5,10 +5,12 @@ import { test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import type { CutoverRequest } from '../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
+import { CrashingProcess } from '../fakes/crashing-process.ts'
 import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
+import { SourceError } from '../ports/index.ts'
 import { allowEveryone } from '../tasks/acls/write-block-acls.ts'
 
 const selection = { pattern: '.*' }
@@ -268,6 +270,41 @@ test('a transaction that does not end is a warning, and a failure once it hangs'
     )
     match(of('transactions'), expected)
   }
+})
+
+test('the report names the transactional ids of a topic, or says that they are unknown', async () => {
+  const fixture = await mirroring()
+  equal((await report(fixture)).of('transactions'), '')
+  fixture.source.addTopic('payments', 5)
+  await fixture.engine.createMirror('west', mirrorRequest('payments'))
+  for (const [index, partition] of fixture.source.topics.get('payments')?.partitions.entries() ?? [])
+    partition.transactionalId = index === 0 ? 'billing-1' : `flink-sink-0-${index}`
+  const [consequence, ...named] = (await report(fixture)).of('transactions').split('\n')
+  match(consequence ?? '', /^INFO .*Flink.*InvalidPidMappingException/)
+  deepEqual(named, ['INFO payments: Written by the transactional ids "billing-1", "flink-sink-*" (4 ids).'])
+  fixture.source.producersError = new SourceError('authorization', 'DescribeProducers is denied')
+  match((await report(fixture)).of('transactions'), /\nINFO orders, payments: .* is unknown.*is denied/)
+})
+
+test("the destination's warnings about a handover reach both dry runs and the report", async () => {
+  const fixture = await mirroring()
+  const { cluster } = fixture
+  const destination = cluster.destination(new CrashingProcess())
+  cluster.destination = () => destination
+  await fixture.start()
+  await run(fixture, 1)
+  const { handOver } = destination
+  const { previewLogs } = handOver
+  handOver.preview = async () => ({ blockers: new Map(), warnings: ['A broker is out of sync'] })
+  handOver.previewLogs = async (...of) => ({ ...(await previewLogs(...of)), warnings: ['Markers remain'] })
+  for (const action of ['promote', 'failover'] as const)
+    match((await act(fixture, action, true))[0]?.warnings?.join() ?? '', /A broker is out of sync,Markers remain/)
+  equal(
+    (await report(fixture)).of('mirrors'),
+    'WARNING orders: A broker is out of sync\nWARNING orders: Markers remain',
+  )
+  handOver.previewLogs = () => Promise.reject(new Error('no leader'))
+  match((await report(fixture)).of('mirrors'), /WARNING orders: The markers of the handover are unknown: no leader/)
 })
 
 test("the link's own user passes a strict check, unless applications share it", async () => {

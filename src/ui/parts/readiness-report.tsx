@@ -16,7 +16,7 @@ const TITLES: Readonly<Record<string, string>> = {
   producers: 'Live producers',
   forwarding: 'Produce forwarding',
   groups: 'Consumer groups',
-  transactions: 'Open transactions',
+  transactions: 'Transactions',
   configs: 'Topic configs',
   acls: 'ACLs',
   users: 'Users',

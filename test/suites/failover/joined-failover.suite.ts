@@ -2,12 +2,22 @@
  * Promote and failover in a joined cluster under adverse conditions: colliding producer ids, too few in-sync replicas,
  * foreign records and a lost node. LOCKSTEP_DESTINATION_VERSION selects the Kafka version of the host cluster.
  */
-import { deepStrictEqual, match, ok, partialDeepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
+import {
+  deepStrictEqual,
+  doesNotMatch,
+  match,
+  ok,
+  partialDeepStrictEqual,
+  rejects,
+  strictEqual,
+} from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../src/protocol/errors.ts'
+import { InitProducerIdApi } from '../../../src/protocol/messages/22-init-producer-id.ts'
+import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
 import { siteTopicConfigs } from '../../support/kafka/cluster.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
@@ -97,8 +107,68 @@ test('a failover reports the bytes at risk from retention, although the node giv
   partialDeepStrictEqual(row, { error_code: null, retention_bytes_at_risk: 0 })
 })
 
+/** The id that this broker gives to a new producer of the host cluster. */
+const issuedBy = (broker: number): Promise<bigint> =>
+  withBroker(fixture.cluster.node(broker).address, connection =>
+    eventually(async () => {
+      const request = { transactionalId: null, transactionTimeoutMs: -1 }
+      const { response } = await connection.send(InitProducerIdApi, request, { version: 4 })
+      strictEqual(response.errorCode, 0)
+      return response.producerId
+    }),
+  )
+
+/** Mirrors one record for each broker, under an id that the broker is about to issue. Returns the ids by broker. */
+async function mirroredWithUnusedIds(topic: string): Promise<Map<number, bigint>> {
+  await fixture.there.createTopic(topic)
+  const ids = new Map<number, bigint>()
+  for (const broker of [1, 2]) {
+    const producerId = (await issuedBy(broker)) + 3n
+    ids.set(broker, producerId)
+    const records = [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.from('source') }]
+    const batch = buildBatch({ records, producerId, producerEpoch: 0, baseSequence: 0 })
+    await eventually(() => produceBatch(fixture.source.bootstrap, topic, batch))
+  }
+  await link.mirror(topic)
+  await eventually(async () => strictEqual(await highWatermark(topic), ids.size))
+  return ids
+}
+
+async function dryRun(action: string, topic: string): Promise<{ ids: number[]; warnings: string }> {
+  const path = `/links/${link.name}/mirrors:${action}?validate_only=true`
+  const { data } = (await node.rest.call('POST', path, { mirror_topic_names: [topic] })) as {
+    data: { error_message: string | null; overlapping_producer_ids: number[]; warnings: string[] }[]
+  }
+  strictEqual(data[0]?.error_message, null)
+  return { ids: data[0].overlapping_producer_ids, warnings: data[0].warnings.join('\n') }
+}
+
+test('ids that a broker has not issued yet get no marker, and no producer gets them', { skip }, async () => {
+  const ids = await mirroredWithUnusedIds('unused')
+  await link.failOver(['unused'])
+  await writable('unused')
+  strictEqual(await highWatermark('unused'), ids.size)
+  for (const [broker, id] of ids) ok((await issuedBy(broker)) > id)
+})
+
+test('the dry runs predict that unused ids get no marker', { skip }, async () => {
+  await mirroredWithUnusedIds('reserved')
+  for (const action of ['promote', 'failover']) {
+    const { ids, warnings } = await dryRun(action, 'reserved')
+    deepStrictEqual(ids, [])
+    doesNotMatch(warnings, /marker/)
+  }
+})
+
 test('a promote resets exactly the colliding ids, and verify ignores the markers', { skip }, async () => {
-  await promoted('promoted')
+  await mirrored('promoted')
+  for (const action of ['promote', 'failover']) {
+    const { ids, warnings } = await dryRun(action, 'promoted')
+    deepStrictEqual(ids, producers.ids.map(Number))
+    match(warnings, /reset markers.*kafka-go/)
+  }
+  await link.must('promote', ['promoted'])
+  await writable('promoted')
   for (const broker of [1, 2]) {
     const added = await dumpLog(fixture.replica(broker), 'promoted', { fromOffset: PLANTED })
     ok(added.every(isResetMarker))
@@ -276,6 +346,12 @@ test('a replacement node resets the producers of a mirror that a Kafka broker le
   await eventually(() => link.tryAlter('failover', ['orphaned']))
   await writable('orphaned')
   await producers.assertUnharmed('orphaned')
+})
+
+test('a replacement node knows which ids its predecessor reserved', { skip }, async () => {
+  await link.failOver(['reserved'])
+  await writable('reserved')
+  strictEqual(await highWatermark('reserved'), 2)
 })
 
 /** The transaction's producer id cannot collide, so the failover leaves the Kafka broker as the leader. */

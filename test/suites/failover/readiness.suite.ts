@@ -149,6 +149,31 @@ test('a backlog and a hanging transaction fail the check, and a stopped consumer
   await inBothModes(async ({ node }) => match(await report(node, { mirror_topic_names: ['busy'] }), /^ready=true/))
 })
 
+test('the report names the transactional ids of ended transactions, or says that they are unknown', {
+  skip,
+}, async () => {
+  await fill('sink', 1)
+  for (const id of ['flink-0-1', 'flink-0-2', 'flink-1-1', 'flink-1-2', 'billing'])
+    await source.produce('sink', { generate: { count: 1 }, transaction: { id, end: 'commit' } })
+  await mirror('sink', 11)
+  const reports = (...patterns: RegExp[]) =>
+    inBothModes(({ node }) =>
+      eventually(async () => {
+        const text = await report(node, { mirror_topic_names: ['sink'] })
+        for (const pattern of patterns) match(text, pattern)
+      }, SOON),
+    )
+  await reports(
+    /^transactions INFO .*Flink.*InvalidPidMappingException/m,
+    /^transactions INFO sink: Written by the transactional ids "billing", "flink-\*" \(4 ids\)\.$/m,
+  )
+  // ListTransactions silently omits an id that the link may not describe.
+  const resource = { resourceType: 5, resourceName: 'billing', resourcePatternType: 3 }
+  const creations = [{ ...resource, principal: 'User:other', host: '*', operation: 8, permissionType: 3 }]
+  await withBroker(cluster.node(1).address, broker => broker.send(CreateAclsApi, { creations }))
+  await reports(/^transactions INFO sink: The transactional ids of 1 producer\(s\) are unknown/m)
+})
+
 test('a reverse is refused while a late commit would rewind a group', { skip }, async () => {
   const [east, west] = destinations
   ok(east && west)

@@ -103,6 +103,10 @@ class SimulatedSourceCluster implements SourceCluster {
     return { transactions: [] }
   }
 
+  async transactionalWriters() {
+    return { transactionalIds: [], unnamed: 0 }
+  }
+
   get admin(): never {
     throw new Error('the simulation runs no cutover')
   }

@@ -8,7 +8,7 @@ import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-r
 import { rangesBelow } from './epoch-ledger.ts'
 
 /** Producer ids that are listed per partition. */
-const overlapsMax = 20
+export const overlapsMax = 20
 
 /** What a stop at this moment would record for one partition. */
 export function stopPointOf(

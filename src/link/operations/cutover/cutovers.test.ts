@@ -9,6 +9,7 @@ import { commitAtSource, here, mirroring, syncing } from '../../fakes/groups-fix
 import { SourceError } from '../../ports/index.ts'
 import { allowEveryone, denyWrites, markerOf, withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
 import { checkWriteBlock } from './access-checks.ts'
+import { TRANSACTIONAL_ID_CONSEQUENCE } from './transactional-ids-check.ts'
 
 const all = { selection: { pattern: '.*' } }
 const blocking: CutoverRequest = { ...all, blockWrites: true, sourceAllowsEveryone: true, quietPeriodMs: 1000 }
@@ -255,6 +256,8 @@ test('the readiness report names what would affect clients, and only strict mode
       'WARNING secret-group: The group also reads audit, outside this cutover.',
       'INFO secret-group: The group is active at the source, or was in the last minute.',
       'INFO orders-0: A transaction of "checkout" is open since offset 3.',
+      `INFO transactional ids: ${TRANSACTIONAL_ID_CONSEQUENCE}`,
+      'INFO orders: Written by the transactional ids "checkout".',
       'WARNING orders: vendor.setting is 2 at the source and not set at the destination.',
       "WARNING User:app: The destination lacks ALLOW READ for User:app from * on TOPIC 'orders'.",
       'WARNING User:app: The user has SCRAM credentials only at the source.',

@@ -21,6 +21,7 @@ import { checkForwarding } from './forwarding-check.ts'
 import { checkSchemas } from './schema-checks.ts'
 import { readGroups } from './source-groups.ts'
 import { checkTransactions } from './transaction-check.ts'
+import { checkTransactionalIds } from './transactional-ids-check.ts'
 import { OBSERVATION_MS, OBSERVING_TIMEOUT_MS_MIN } from './writer-pace.ts'
 
 export interface CheckedLink extends CutoverLink {
@@ -76,6 +77,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...checkLink(link),
       ...checkLeftoverBlocks(link, request),
       ...(await checkMirrors(link, await preview)),
+      ...checkHandOver(await preview),
       ...(await sourceTopics),
     ]),
     run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored)),
@@ -92,7 +94,9 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
       return [...checkUnsyncable(link, rows), ...atSource]
     }),
-    run('transactions', 'WARNING', () => checkTransactions(link, limits.timeoutMs)),
+    run('transactions', 'WARNING', async () =>
+      (await Promise.all([checkTransactions(link, limits.timeoutMs), checkTransactionalIds(link)])).flat(),
+    ),
     run('configs', 'FAILED', async () => [
       ...(await checkConfigs(link)),
       ...checkRetention(await preview.catch(() => [])),
@@ -166,6 +170,16 @@ async function lastingBlocker({ destination, clock, signal }: CheckedLink, topic
     if (blocker === undefined || polls === BLOCKER_POLLS) return blocker
     await sleep(clock, BLOCKER_POLL_MS, signal)
   }
+}
+
+/** Topics with the same warning share a finding. */
+function checkHandOver(preview: readonly AlterMirrorRow[]): Finding[] {
+  const warnings = preview.flatMap(
+    row => row.handOverWarnings?.map(text => ({ topic: row.mirrorTopicName, text })) ?? [],
+  )
+  return [...Map.groupBy(warnings, ({ text }) => text)].map(([text, same]) =>
+    finding('WARNING', listed(same.map(({ topic }) => topic)), text),
+  )
 }
 
 function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number): Finding[] {

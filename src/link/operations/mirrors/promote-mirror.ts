@@ -5,6 +5,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { type Phase, Phases } from '../../../core/phases.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
+import { overlapsMax } from '../../mirror/partition/stop-point.ts'
 import { NotLinkCoordinator } from '../../ports/index.ts'
 import {
   assertTransition,
@@ -122,12 +123,33 @@ export async function assertAllPromotable(context: Context, linkId: Uuid, topics
 }
 
 /** What a promote would wait for now. Changes nothing. */
-export async function previewPromote(context: Context, id: MirrorId): Promise<ActionResult> {
+export async function previewPromote(
+  context: Context,
+  id: MirrorId,
+  { isPoll = false }: { readonly isPoll?: boolean },
+): Promise<ActionResult> {
   const check = await assertPromotable(context, id)
-  return await withRetentionAtRisk(context, check.record, resultOf(check))
+  const result = isPoll ? resultOf(check) : await withHandOver(context, check)
+  return await withRetentionAtRisk(context, check.record, result)
+}
+
+/** Adds what the handover would leave in the logs. That blocks no promote, so a failed read is only a warning. */
+async function withHandOver({ destination }: Context, check: PromoteCheck): Promise<ActionResult> {
+  const { logs, warnings } = await destination.handOver
+    .previewLogs(check.record.topicId, [...check.logs.keys()])
+    .catch(error => ({ logs: [], warnings: [`The markers of the handover are unknown: ${messageOf(error)}`] }))
+  const handOverWarnings = [...new Set([...check.warnings, ...warnings])]
+  const ids = new Set(logs.flatMap(log => log.overlappingProducerIds.slice(0, overlapsMax)))
+  return {
+    ...resultOf({ ...check, warnings: handOverWarnings }),
+    handOverWarnings,
+    overlappingProducerIds: [...ids].map(Number),
+  }
 }
 
 interface PromoteCheck extends MirrorCheck {
+  /** Set if the source topic had a recent write, or could not be checked for one. */
+  readonly writeWarning?: string
   /** Undefined if the source topic had no recent write. */
   readonly lastWriteAgeMs: number | undefined
 }
@@ -146,7 +168,7 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
   const warned = (warning: string, lastWriteAgeMs?: number) => ({
     ...check,
     lastWriteAgeMs,
-    warnings: [`${warning} ${STOP_PRODUCERS}`, ...check.warnings],
+    writeWarning: `${warning} ${STOP_PRODUCERS}`,
   })
   try {
     const ageMs = await runtime.activity.lastWriteAgeMs(record, check.highWatermarks, source)
@@ -158,7 +180,8 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
   }
 }
 
-function resultOf({ logs, waiting, warnings, lastWriteAgeMs }: PromoteCheck): ActionResult {
+function resultOf({ logs, waiting, writeWarning, lastWriteAgeMs, ...check }: PromoteCheck): ActionResult {
+  const warnings = writeWarning === undefined ? check.warnings : [writeWarning, ...check.warnings]
   const partitions = waitingPartitions({ logs, waiting })
   return { partitions, openTransactions: 0, warnings, sourceLastWriteAgeMs: lastWriteAgeMs }
 }
