@@ -4,6 +4,7 @@
  */
 import { type PartitionSet, partitionKey, partitionSet } from '../coordinator/transactions/transaction-metadata.ts'
 import { configLayers, effectiveBrokerConfig } from '../metadata/config-resolution.ts'
+import { topicByName } from '../metadata/metadata-image.ts'
 import { type BatchHeader, hasProducerId, readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { at, attributeBit, HEADER_BYTES, magicAt } from '../protocol/batches/batch-layout.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
@@ -135,6 +136,14 @@ async function send(
   const partitions: PartitionSet = partitionSet(
     what.requested.map(({ topic, data }) => ({ topic, partition: data.index })),
   )
+  if (broker.joined?.verifyTransaction) {
+    const state = broker.transactions.partitions
+    const placed = topicByName(broker.controller.image, state.topic)?.partitions[
+      state.partitionFor(claim.transactionalId)
+    ]
+    const coordinator = placed?.leader ?? -1
+    return await broker.joined.verifyTransaction({ ...claim, coordinator, partitions, verifyOnly: !what.bumpsEpoch })
+  }
   if (!what.bumpsEpoch) return broker.transactions.verifyPartitions(claim, partitions)
   const errorCode = await broker.transactions.addImplicitly(claim, partitions)
   return new Map(Array.from(partitions.keys(), key => [key, errorCode]))

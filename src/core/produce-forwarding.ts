@@ -3,6 +3,8 @@
 export interface ProduceForwarding {
   /** Undefined unless batches for this topic are forwarded, so that the write gate decides. Does no I/O. */
   route(topicId: string): ForwardingRoute | undefined
+  /** The forwarding key of a promoted topic that the nodes still lead for its forwarded producers. Does no I/O. */
+  keyInRetryWindow?(topicId: string): string | undefined
   /** Absent if no other broker can lead. */
   readonly leaders?: ClusterLeaders
 }
@@ -15,7 +17,10 @@ export interface ClusterLeaders {
 }
 
 /** Topics with the same link id share a source. */
-export type ForwardingRoute = OpenRoute | HeldRoute | UnavailableRoute
+export type ForwardingRoute = (OpenRoute | HeldRoute | UnavailableRoute) & {
+  /** The mirror's part of its forwarded producer ids. */
+  readonly forwardingKey: string
+}
 
 /** The topic is being switched over. The request waits, and then looks its route up again. */
 interface HeldRoute {

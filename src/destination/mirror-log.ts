@@ -99,20 +99,16 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
     return this.#current().mirror.openTransactions()
   }
 
-  abortOpenTransactions(): Promise<readonly OpenTransaction[]> {
-    return this.#withDiskSlot(() => conflicts(this.#current().mirror.abortOpenTransactions()))
+  abortOpenTransactions(forwardingKey?: string): Promise<readonly OpenTransaction[]> {
+    return this.#withDiskSlot(() => conflicts(this.#current().mirror.abortOpenTransactions(forwardingKey)))
   }
 
   resetProducers(producerIds: readonly bigint[]): Promise<void> {
     return this.#withDiskSlot(() => conflicts(this.#current().mirror.resetProducers(producerIds)))
   }
 
-  adoptionOffsets(): number {
-    return this.#current().mirror.adoptionOffsets()
-  }
-
-  adoptProducers(): Promise<void> {
-    return this.#withDiskSlot(() => conflicts(this.#current().mirror.adoptProducers()))
+  retryingProducerIds(): readonly bigint[] {
+    return this.#current().partition.log.retryingProducerIds()
   }
 
   lastBatch(): Promise<{ baseOffset: number; lastOffset: number; crc: number } | undefined> {

@@ -2,7 +2,7 @@
  * The handover of a destination that keeps the source's producer ids. Both clusters issue ids from 0, so a broker would
  * take a local producer for the source's producer with the same id: it would drop its records as duplicates, or fence
  * it. Future ids therefore move above the mirrored ones, and Kafka replicas get a reset marker for each id that can
- * collide. Producers that the mirror has forwarded are this cluster's own, and keep their state.
+ * collide. Producers that the mirror has forwarded are this cluster's own. A node keeps their state, and so must lead.
  */
 
 import { mapAll } from '../core/bounded-work.ts'
@@ -34,7 +34,10 @@ export interface ProducerHandOverOptions {
 export interface KafkaReplicas extends Pick<HandOver, 'plan' | 'deposeOtherNodes'>, Pick<HandOverPreviews, 'preview'> {
   /** The producers for which the partition's in-sync Kafka replicas have state. */
   producerIds(topicId: Uuid, partition: number): Promise<readonly bigint[]>
+  /** Makes this node the leader, and the only node among the replicas. */
   takeOver(topicId: Uuid): Promise<void>
+  /** True if a replica may be on a node that would give the topic to the Kafka brokers despite its retry window. */
+  hasOlderReplica?(topicId: Uuid): Promise<boolean>
 }
 
 interface OpenedLog {
@@ -50,22 +53,32 @@ export function producerHandOver(cluster: ProducerHandOverOptions): HandOver & H
   return {
     preview: async (topicId, action) =>
       (await cluster.brokers?.preview(topicId, action)) ?? { blockers: new Map(), warnings: [] },
-    async previewLogs(topicId, partitions) {
+    async previewLogs(topicId, partitions, forwardingKey = topicId) {
       const logs = await openLogs(cluster, { topicId, partitions })
-      const warnings = risksOfLeaders(cluster, topicId, logs).map(
+      const warnings = risksOfLeaders(cluster, forwardingKey, logs).map(
         risk => `this node must first take over the leadership of the topic. If that fails, ${risk}`,
       )
       return { logs: logs.map(opened => finalLog(cluster, opened)), warnings }
     },
     deposeOtherNodes: async topicId => await cluster.brokers?.deposeOtherNodes(topicId),
     prepare: request => prepare(cluster, request),
+    async retriedPartitions(topicId, partitions, forwardingKey) {
+      const retried = await mapAll(partitions, partition =>
+        cluster.openLog(topicId, partition).then(
+          log => log.ledBy === 'node' && log.retryingProducerIds()?.some(id => isForwardedBy(forwardingKey, id)),
+          // The leader is changing or does not respond. Its standby knows the producers too.
+          () => true,
+        ),
+      )
+      return partitions.filter((_, index) => retried[index])
+    },
     plan: topicId => cluster.brokers?.plan(topicId) ?? '',
     complete: request => cluster.complete(request),
   }
 }
 
 async function prepare(cluster: ProducerHandOverOptions, request: HandOverRequest): ReturnType<HandOver['prepare']> {
-  const { topicId, startOffsets, phase, assertCoordinator } = request
+  const { topicId, forwardingKey = topicId, startOffsets, phase, assertCoordinator } = request
   const logs = await takeOverLogs(cluster, request)
   // A partition may never have been fetched, for example because its link was paused.
   await mapAll(logs, async ({ log, partition }) => {
@@ -80,14 +93,11 @@ async function prepare(cluster: ProducerHandOverOptions, request: HandOverReques
   const unprotected = unprotectedProducers(cluster, logs)
 
   await phase.begin('abort open transactions')
-  await mapAll(logs, ({ log }) => log.abortOpenTransactions())
+  await mapAll(logs, ({ log }) => log.abortOpenTransactions(forwardingKey))
   await phase.barrier()
   await mapAll(logs, opened => resetProducers(cluster, topicId, opened))
-  await mapAll(logs, async ({ log }) => {
-    if (log.ledBy === 'node' && log.adoptionOffsets() > 0) await log.adoptProducers()
-  })
   await makeDurable(logs, request)
-  const warnings = [...unprotected, ...unadoptedProducers(topicId, logs)].map(
+  const warnings = [...unprotected, ...unrecognizedProducers(forwardingKey, logs)].map(
     risk => `this node could not take over the leadership, so ${risk}`,
   )
   return { endOffsets: new Map(logs.map(({ log, partition }) => [partition, log.state().logEndOffset])), warnings }
@@ -102,19 +112,23 @@ const openLogs = (
 function finalLog(cluster: ProducerHandOverOptions, { partition, log }: OpenedLog): FinalLog {
   const overlappingProducerIds = log.producerIds().filter(id => cluster.mayUseProducerId(id))
   const resets = cluster.brokers ? overlappingProducerIds.length : 0
-  const adoptions = log.ledBy === 'node' ? log.adoptionOffsets() : 0
-  return { partition, log, overlappingProducerIds, markers: log.openTransactions().length + resets + adoptions }
+  return { partition, log, overlappingProducerIds, markers: log.openTransactions().length + resets }
 }
 
 /**
- * A Kafka leader cannot write reset markers, so this node tries to take the leadership if any are needed. The attempt
- * is bounded: a failover does not wait for a large partition to be copied.
+ * A Kafka leader can neither write reset markers nor recognize the retries of forwarded producers, so this node tries
+ * to take the leadership if either is needed. The attempt is bounded: a failover does not wait for a large partition to
+ * be copied.
  */
 async function takeOverLogs(cluster: ProducerHandOverOptions, request: HandOverRequest): Promise<OpenedLog[]> {
-  const { topic, topicId, startOffsets, logger } = request
+  const { topic, topicId, forwardingKey = topicId, startOffsets, logger } = request
   const logs = await openLogs(cluster, request)
   // Clients may be writing to a partition that an operator has reassigned. It must not be fenced again.
-  if (logs.length < startOffsets.length || risksOfLeaders(cluster, topicId, logs).length === 0) return logs
+  if (logs.length < startOffsets.length) return logs
+  const mustLead =
+    risksOfLeaders(cluster, forwardingKey, logs).length > 0 ||
+    (forwardedIds(forwardingKey, logs).length > 0 && (await cluster.brokers?.hasOlderReplica?.(topicId)))
+  if (!mustLead) return logs
   try {
     request.assertCoordinator()
     await cluster.brokers?.takeOver(topicId)
@@ -177,14 +191,17 @@ async function resetProducers(cluster: ProducerHandOverOptions, topicId: Uuid, o
 }
 
 /** What would go wrong if the partitions kept their present leaders. */
-function risksOfLeaders(cluster: ProducerHandOverOptions, topicId: Uuid, logs: readonly OpenedLog[]): string[] {
-  const unable = logs.filter(({ log }) => log.ledBy === 'kafka' || log.adoptionOffsets() === 0)
-  return [...unprotectedProducers(cluster, logs), ...unadoptedProducers(topicId, unable)]
+function risksOfLeaders(cluster: ProducerHandOverOptions, forwardingKey: string, logs: readonly OpenedLog[]): string[] {
+  return [...unprotectedProducers(cluster, logs), ...unrecognizedProducers(forwardingKey, logs)]
 }
 
-/** Describes, in at most one text, the producers that these logs know only by their forwarded ids. */
-function unadoptedProducers(topicId: Uuid, logs: readonly OpenedLog[]): string[] {
-  const forwarded = new Set(logs.flatMap(({ log }) => log.producerIds().filter(id => isForwardedBy(topicId, id))))
+const forwardedIds = (forwardingKey: string, logs: readonly OpenedLog[]): bigint[] =>
+  logs.flatMap(({ log }) => log.producerIds().filter(id => isForwardedBy(forwardingKey, id)))
+
+/** Describes, in at most one text, the forwarded producers whose retries the leaders would not recognize. */
+function unrecognizedProducers(forwardingKey: string, logs: readonly OpenedLog[]): string[] {
+  const unable = logs.filter(({ log }) => log.ledBy === 'kafka' || log.retryingProducerIds() === undefined)
+  const forwarded = new Set(forwardedIds(forwardingKey, unable))
   if (forwarded.size === 0) return []
   return [
     `the forwarded producers ${listedIds([...forwarded].map(localProducerId))} lose their sequence numbers. ` +

@@ -6,8 +6,11 @@ interface ProducerLog extends ReadableLog {
   producerIdMax(): bigint
   /** The producers for which the leader has state. */
   producerIds(): readonly bigint[]
-  /** Appends an ABORT marker for each open transaction, and returns those transactions. */
-  abortOpenTransactions(): Promise<readonly OpenTransaction[]>
+  /**
+   * Appends an ABORT marker for each open transaction, and returns those transactions. A sole replica then forgets its
+   * producers, except those that were forwarded with this key.
+   */
+  abortOpenTransactions(forwardingKey?: string): Promise<readonly OpenTransaction[]>
 }
 
 /** A partition that a Kafka broker leads. Kafka's own APIs can read it and abort its transactions. */
@@ -22,11 +25,9 @@ export interface LockstepLog extends ProducerLog, NodeLog, Pick<MirrorLog, 'recl
   readonly canResetProducers: boolean
   /** Appends a reset marker for each of these producers, so that all replicas drop its epoch and sequence numbers. */
   resetProducers(producerIds: readonly bigint[]): Promise<void>
-  /** The number of offsets that `adoptProducers` would append. */
-  adoptionOffsets(): number
   /**
-   * Appends the batches that give each forwarded producer its state under its own id. No repeated step of the handover
-   * undoes or repeats a complete adoption.
+   * The forwarded ids whose producers may still retry a batch that the log has under that id. Undefined if the leader
+   * runs a release before 0.4.0, and would not recognize such a retry.
    */
-  adoptProducers(): Promise<void>
+  retryingProducerIds(): readonly bigint[] | undefined
 }

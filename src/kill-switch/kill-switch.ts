@@ -143,7 +143,7 @@ function selectedTopics(state: DesiredState, all: readonly HostTopic[], { topics
   if (topics.length > 0) return [...new Set(topics)]
   const linkId = link === undefined ? undefined : state.linkByName(link)?.linkId
   if (link !== undefined && linkId === undefined) throw new Error(`cluster link "${link}" not found`)
-  const mirrors = [...state.mirrors()].filter(mirror => mirror.state !== 'STOPPED')
+  const mirrors = [...state.mirrors()].filter(mirror => mirror.state !== 'STOPPED' || mirror.retryWindow)
   // The topic of an unfinished creation is fenced too, if it exists.
   const creations = [...state.creations()].filter(({ mirrorTopic }) => all.some(({ name }) => name === mirrorTopic))
   const selected = [...mirrors, ...creations].filter(mirror => linkId === undefined || mirror.linkId === linkId)

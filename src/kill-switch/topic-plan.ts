@@ -1,5 +1,6 @@
 /** Decides what the kill switch does to one topic. Pure. */
 import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
+import { parsePlan } from '../destination/joined/hand-over-plan.ts'
 import type { MirrorRecord } from '../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../link/state/records/mirror-topic-state.ts'
 import { type AclEntry, aclKey } from '../metadata/acl.ts'
@@ -8,7 +9,7 @@ import type { HostTopic } from './host-cluster.ts'
 export interface TopicFacts {
   readonly topic: HostTopic
   /** Undefined if the link state is unavailable or does not list the topic. */
-  readonly mirror: Pick<MirrorRecord, 'linkId' | 'state' | 'trueConfigs' | 'fence'> | undefined
+  readonly mirror: Pick<MirrorRecord, 'linkId' | 'state' | 'trueConfigs' | 'fence' | 'retryWindow'> | undefined
   readonly configs: ReadonlyMap<string, string | null>
   readonly brokerIds: readonly number[]
   /** The `aclKey` of every ACL that may belong to a write fence. */
@@ -47,7 +48,8 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     throw new Error('it is not a mirror topic')
   // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
   const isOurs = (acl: AclEntry): boolean => mirror?.fence !== 'forwarding' && facts.acls.has(aclKey(acl))
-  if (mirror?.state === 'STOPPED' || !(isLimited || isOurs(denyWrite(topic.name)))) return undefined
+  const isFenced = mirror?.state !== 'STOPPED' && (isLimited || isOurs(denyWrite(topic.name)))
+  if (!isFenced && !isLeftOnNodes(facts)) return undefined
   const offline = topic.partitions.filter(({ leaderId }) => leaderId < 0).map(({ partitionIndex }) => partitionIndex)
   if (offline.length > 0)
     throw new Error(
@@ -67,11 +69,18 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     mirror,
     inSync,
     replicas: live.map(partition => [...partition.inSync, ...partition.lagging]),
-    holdsSourceProducers: isLimited && !(mirror && isOrdinaryLog(mirror.state)),
-    acls: [denyWrite(topic.name), allowAll(topic.name)].filter(isOurs),
-    configs: restoredConfigs(facts),
+    holdsSourceProducers: isFenced && isLimited && !(mirror && isOrdinaryLog(mirror.state)),
+    acls: isFenced ? [denyWrite(topic.name), allowAll(topic.name)].filter(isOurs) : [],
+    configs: isFenced ? restoredConfigs(facts) : new Map(),
     warnings: warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
   }
+}
+
+/** True for a writable topic that still has replicas on the nodes, because they have died in its retry window. */
+function isLeftOnNodes({ topic, mirror, brokerIds }: TopicFacts): boolean {
+  if (!mirror?.retryWindow) return false
+  const brokers = new Set([...brokerIds, ...parsePlan(mirror.retryWindow.plan).replicas.flat()])
+  return topic.partitions.some(({ replicaNodes }) => replicaNodes.some(id => !brokers.has(id)))
 }
 
 /**

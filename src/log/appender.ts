@@ -4,6 +4,7 @@ import { BatchCursor } from '../protocol/batches/batch-cursor.ts'
 import { type BatchHeader, isControl, readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { stampBaseOffset, stampLeaderEpoch } from '../protocol/batches/batch-layout.ts'
 import { decodeControlRecord } from '../protocol/batches/control-batch.ts'
+import { continuedEntry } from './forwarded-producers.ts'
 import type { LogContents } from './log-contents.ts'
 import { LogError } from './log-error.ts'
 import { checkProducer, follows, type ProducerVerdict, sequenceRefusal } from './producer-check.ts'
@@ -24,6 +25,14 @@ export type AppendResult = Appended | Exclude<ProducerVerdict, { kind: 'ok' }>
 /** Who appends, as in Kafka: clients are held to their sequences, coordinators to epochs, replication to nothing. */
 export type AppendOrigin = 'client' | 'coordinator' | 'replication'
 
+export interface LeaderAppend {
+  readonly leaderEpoch: number
+  readonly origin?: AppendOrigin
+  readonly transactionVersion?: number
+  /** A producer continues the batches that the mirror with this key has forwarded for it. */
+  readonly forwardingKey?: string | undefined
+}
+
 /**
  * Assigns offsets from the log end on and stamps the epoch, in place; nothing is changed or written if a batch is
  * refused.
@@ -31,14 +40,14 @@ export type AppendOrigin = 'client' | 'coordinator' | 'replication'
 export async function appendAsLeader(
   contents: LogContents,
   batches: Buffer,
-  options: { leaderEpoch: number; origin: AppendOrigin; transactionVersion?: number },
+  options: LeaderAppend & { origin: AppendOrigin },
 ): Promise<AppendResult> {
   checkEpoch(contents, options.leaderEpoch)
   const cursor = new BatchCursor()
   const count = countBatches(contents, batches, { cursor })
-  const { origin, transactionVersion = 0 } = options
+  const { origin, transactionVersion = 0, forwardingKey } = options
   if (origin !== 'replication') {
-    const verdict = checkProducers(contents, batches, { origin, transactionVersion, cursor })
+    const verdict = checkProducers(contents, batches, { origin, transactionVersion, forwardingKey, cursor })
     if (verdict.kind !== 'ok') return verdict
   }
   const baseOffset = contents.logEndOffset
@@ -163,7 +172,12 @@ export function checkOrder(
 function checkProducers(
   contents: LogContents,
   batches: Buffer,
-  by: { origin: 'client' | 'coordinator'; transactionVersion: number; cursor: BatchCursor },
+  by: {
+    origin: 'client' | 'coordinator'
+    transactionVersion: number
+    forwardingKey: string | undefined
+    cursor: BatchCursor
+  },
 ): ProducerVerdict {
   const { cursor, origin, transactionVersion } = by
   let before: BatchHeader | undefined
@@ -177,7 +191,7 @@ function checkProducers(
     } else {
       const marker = isControl(header) ? decodeControlRecord(batches, header) : undefined
       const coordinatorEpoch = marker && 'coordinatorEpoch' in marker ? marker.coordinatorEpoch : undefined
-      const entry = contents.producers.entry(header.producerId)
+      const entry = continuedEntry(contents.producers, header.producerId, by.forwardingKey)
       verdict = checkProducer(header, entry, { origin, transactionVersion, coordinatorEpoch })
     }
     before = header

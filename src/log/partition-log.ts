@@ -6,11 +6,12 @@
 import type { Uuid } from '../core/uuid.ts'
 import type { BatchHeader } from '../protocol/batches/batch-header.ts'
 import { appendAsFollower, type FollowerAppend } from './append-as-follower.ts'
-import { type Appended, type AppendOrigin, type AppendResult, appendAsLeader, appendMirror } from './appender.ts'
+import { type Appended, type AppendResult, appendAsLeader, appendMirror, type LeaderAppend } from './appender.ts'
 import { abortedTransactions, type BatchPlace, lastBatch } from './batch-lookup.ts'
 import { LogCleaning } from './cleaner/log-cleaning.ts'
 import { partitionDirectoryName } from './file-names.ts'
 import { forgetProducers } from './forget-producers.ts'
+import { continuedEntry, retryingProducerIds } from './forwarded-producers.ts'
 import { IndexCache } from './index-cache.ts'
 import type { EpochEnd } from './leader-epochs.ts'
 import { type LogState, noCheckpoint } from './log-checkpoint.ts'
@@ -131,10 +132,7 @@ export class PartitionLog {
    * place. `origin` (default client) decides which producer rules hold, `transactionVersion` (default 0) those of a
    * marker; a refusal or duplicate is a value, and appends nothing.
    */
-  appendAsLeader(
-    batches: Buffer,
-    options: { leaderEpoch: number; origin?: AppendOrigin; transactionVersion?: number },
-  ): Promise<AppendResult> {
+  appendAsLeader(batches: Buffer, options: LeaderAppend): Promise<AppendResult> {
     return this.#writer.append(() => appendAsLeader(this.#contents, batches, { origin: 'client', ...options }))
   }
 
@@ -184,8 +182,13 @@ export class PartitionLog {
   }
 
   /** What an append of this batch by a client would meet; `appendAsLeader` asks itself, atomically. */
-  checkProducer(header: BatchHeader): ProducerVerdict {
-    return checkProducer(header, this.#contents.producers.entry(header.producerId), { origin: 'client' })
+  checkProducer(header: BatchHeader, forwardingKey?: string): ProducerVerdict {
+    return checkProducer(header, this.producer(header.producerId, forwardingKey), { origin: 'client' })
+  }
+
+  /** The forwarded ids whose producers may still retry a batch that the log has under that id. */
+  retryingProducerIds(): bigint[] {
+    return retryingProducerIds(this.#contents.producers)
   }
 
   /**
@@ -211,8 +214,8 @@ export class PartitionLog {
     return this.#contents.producers.entries()
   }
 
-  producer(producerId: bigint): ProducerEntry | undefined {
-    return this.#contents.producers.entry(producerId)
+  producer(producerId: bigint, forwardingKey?: string): ProducerEntry | undefined {
+    return continuedEntry(this.#contents.producers, producerId, forwardingKey)
   }
 
   /** Forgets idle producers; the node calls it now and then. */
@@ -225,8 +228,8 @@ export class PartitionLog {
    * Nobody is fenced, refused or taken for a repetition any more because of what producers appended so far, nor after a
    * restart once this is flushed. No transaction may be open.
    */
-  forgetProducers(kept?: ReadonlySet<bigint>): Promise<void> {
-    return this.#writer.append(() => forgetProducers(this.#contents, kept))
+  forgetProducers(kept?: ReadonlySet<bigint>, forwardingKey?: string): Promise<void> {
+    return this.#writer.append(() => forgetProducers(this.#contents, kept, forwardingKey))
   }
 
   /** Largest producer id in the life of the log, -1n if none. */

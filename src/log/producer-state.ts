@@ -112,6 +112,13 @@ export class ProducerState {
     this.#recent = undefined
   }
 
+  /** Adds a producer that has no open transaction. */
+  add(entry: ProducerEntry): void {
+    this.#entries.set(entry.producerId, entry)
+    this.#noticeId(entry)
+    this.#recent = undefined
+  }
+
   /** The state as a snapshot file. */
   encode(): Buffer {
     const largest = this.#largest

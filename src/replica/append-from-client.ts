@@ -21,6 +21,8 @@ export interface ClientAppend {
   readonly produceVersion: number
   /** The write gate. It is checked in the write queue right before the append, and when validation fails. */
   readonly refusal: () => WriteRefusal | undefined
+  /** Set for a promoted topic whose producers continue the batches that were forwarded with this key. */
+  readonly forwardingKey?: string | undefined
   /** For transactional records. */
   readonly transaction?: TransactionProof | undefined
 }
@@ -105,7 +107,10 @@ async function append(partition: Partition, batch: ValidBatch, request: ClientAp
   if (blocker !== undefined) throw new ClientAppendError(ErrorCode.NOT_ENOUGH_REPLICAS, blocker)
   const transactional = isTransactional(batch.header)
   if (transactional) checkTransactional(partition, batch.header, request.transaction)
-  const result = await partition.log.appendAsLeader(batch.bytes, { leaderEpoch: partition.leaderEpoch })
+  const result = await partition.log.appendAsLeader(batch.bytes, {
+    leaderEpoch: partition.leaderEpoch,
+    forwardingKey: request.forwardingKey,
+  })
   switch (result.kind) {
     case 'refused':
       throw new ClientAppendError(result.errorCode, `${partition.name}: ${result.message}`)

@@ -3,7 +3,6 @@
  * transactions when the mirror stops.
  */
 import type { Clock } from '../core/clock.ts'
-import { adoptionBatches, adoptionOffsets, producersToAdopt } from '../log/adopt-producers.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
@@ -14,7 +13,6 @@ import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 
 const MARKERS_PER_APPEND = 1000
-const ADOPTIONS_PER_APPEND = 200
 
 export interface MirrorState {
   readonly logStartOffset: number
@@ -132,9 +130,9 @@ export class MirrorWriter {
   /**
    * Appends an ABORT marker for every open transaction, oldest first, and resolves to them when that is durable.
    * A sole replica also clears the state of the source's producers, because local producers can have the same ids.
-   * With followers, that takes `resetProducers`.
+   * With followers, that takes `resetProducers`. The producers that were forwarded with this key keep their state.
    */
-  async abortOpenTransactions(): Promise<readonly OpenTransaction[]> {
+  async abortOpenTransactions(forwardingKey?: string): Promise<readonly OpenTransaction[]> {
     const aborted: OpenTransaction[] = []
     await this.#write(async () => {
       for (const transaction of this.#partition.log.openTransactions()) {
@@ -142,7 +140,7 @@ export class MirrorWriter {
         aborted.push(transaction)
       }
       if (this.#partition.assignment.replicas.length === 1)
-        await this.#partition.log.forgetProducers(await this.#ownProducers())
+        await this.#partition.log.forgetProducers(await this.#adoptedProducers(), forwardingKey)
     })
     await this.flush()
     return aborted
@@ -154,7 +152,7 @@ export class MirrorWriter {
       const { log, leaderEpoch } = this.#partition
       const pending = new Set(producerIds)
       for (const producer of log.producers()) if (!hasProducerState(producer)) pending.delete(producer.producerId)
-      for (const producerId of await this.#ownProducers()) pending.delete(producerId)
+      for (const producerId of await this.#adoptedProducers()) pending.delete(producerId)
       const timestamp = BigInt(this.#context.clock.nowMs())
       const ids = [...pending]
       for (let from = 0; from < ids.length; from += MARKERS_PER_APPEND) {
@@ -168,40 +166,19 @@ export class MirrorWriter {
     })
   }
 
-  /** The number of offsets that `adoptProducers` would append. */
-  adoptionOffsets(): number {
-    return adoptionOffsets(producersToAdopt(this.#partition.topicId, this.#partition.log.producers()))
-  }
-
-  /** Gives each forwarded producer its state under its own id. Call this after the source's producers have ended. */
-  async adoptProducers(): Promise<void> {
-    await this.#write(async () => {
-      const { log, leaderEpoch, topicId } = this.#partition
-      const producers = producersToAdopt(topicId, log.producers())
-      const timestamp = BigInt(this.#context.clock.nowMs())
-      for (let from = 0; from < producers.length; from += ADOPTIONS_PER_APPEND) {
-        const offset = log.logEndOffset
-        const some = producers.slice(from, from + ADOPTIONS_PER_APPEND)
-        const batches = adoptionBatches(some, { offset, leaderEpoch, timestamp })
-        await log.appendMirror(batches, { leaderEpoch, expectedEndOffset: offset })
-        this.#partition.appended(batches.length)
-      }
-    })
-  }
-
   /** Resolves when everything appended before the call is on disk. */
   flush(): Promise<void> {
     return this.#reportingFailure(() => this.#partition.log.flush())
   }
 
   /**
-   * The ids whose state belongs to producers of this cluster: the forwarded ids, and the ids that an interrupted
-   * handover has adopted. The last batch of an adopted id is followed by the reset marker of its forwarded id.
+   * The ids that an interrupted handover of release 0.3.0 has adopted with empty batches. Their state belongs to
+   * producers of this cluster. The last batch of such an id is followed by the reset marker of its forwarded id.
    */
-  async #ownProducers(): Promise<Set<bigint>> {
+  async #adoptedProducers(): Promise<Set<bigint>> {
     const { log, topicId } = this.#partition
     const forwarded = [...log.producers()].filter(({ producerId }) => isForwardedBy(topicId, producerId))
-    const own = new Set(forwarded.map(({ producerId }) => producerId))
+    const own = new Set<bigint>()
     for (const entry of forwarded) {
       const localId = localProducerId(entry.producerId)
       const last = log.producer(localId)?.lastBatch
@@ -210,7 +187,7 @@ export class MirrorWriter {
       const read = await log.read({ offset, maxBytes: 1, maxOffset: log.logEndOffset, minOneBatch: true })
       const next = read.kind === 'batches' && read.records.length > 0 ? readBatchHeader(read.records, 0) : undefined
       if (next?.baseOffset === offset && next.producerId === entry.producerId && !hasProducerState(next))
-        own.add(localId)
+        own.add(localId).add(entry.producerId)
     }
     return own
   }

@@ -52,9 +52,11 @@ export class ForwardingFixture {
     const fixture = new ForwardingFixture()
     const { clock } = fixture
     const route = (topicId: string) => (topicId === fixture.topicId ? fixture.#route() : undefined)
+    const keyInRetryWindow = (topicId: string) =>
+      topicId === fixture.topicId && fixture.#state === 'writable' ? topicId : undefined
     const leaders = { isCutOff: () => fixture.isCutOff, isLedBehindFence: () => fixture.isLedBehindFence }
     fixture.source = await TestNode.start({ clock })
-    fixture.node = await TestNode.start({ ...options, clock, forwarding: { route, leaders } })
+    fixture.node = await TestNode.start({ ...options, clock, forwarding: { route, keyInRetryWindow, leaders } })
     await fixture.source.createTopic('orders', { configs: sourceConfigs })
     for (const topic of ['orders', 'local']) await fixture.node.createTopic(topic)
     return fixture
@@ -124,15 +126,16 @@ export class ForwardingFixture {
   }
 
   #route(): ForwardingRoute | undefined {
-    const [kind, linkId, message] = [this.#state, 'link', 'not now']
+    const [kind, linkId, forwardingKey, message] = [this.#state, 'link', this.topicId, 'not now']
     if (kind === 'writable') return undefined
-    if (kind === 'unavailable') return { kind, linkId, message }
+    if (kind === 'unavailable') return { kind, linkId, forwardingKey, message }
     if (kind === 'held')
-      return { kind, linkId, message, sinceMs: this.#held.sinceMs, released: this.#held.release.signal }
+      return { kind, linkId, forwardingKey, message, sinceMs: this.#held.sinceMs, released: this.#held.release.signal }
     const interrupted = this.#following.signal
     return {
       kind,
       linkId,
+      forwardingKey,
       interrupted,
       lagMs: () => this.lagMs,
       send: batch => this.#producer.send(this.#sourceTopic(), batch, interrupted),

@@ -37,8 +37,11 @@ const moved = ({ name }: Partition): AppendOutcome =>
   failedAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, `This node no longer mirrors ${name}.`)
 
 /** False if the log would accept any sequence number, which it also does after a reset marker. */
-export function knowsProducer({ partition, header }: Pick<Flight, 'partition' | 'header'>): boolean {
-  const producer = partition.log.producer(header.producerId)
+export function knowsProducer(
+  { partition, header }: Pick<Flight, 'partition' | 'header'>,
+  forwardingKey?: string,
+): boolean {
+  const producer = partition.log.producer(header.producerId, forwardingKey)
   return producer !== undefined && hasProducerState(producer)
 }
 

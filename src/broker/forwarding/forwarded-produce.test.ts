@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '../../core/clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
+import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker } from '../../protocol/batches/reset-marker.ts'
@@ -108,9 +109,28 @@ test('the same holds in the promoted topic', async () => {
   const { fixture, send } = await withKnownProducer()
   fixture.become('unavailable')
   deepEqual(await send(1), ['NOT_ENOUGH_REPLICAS'])
-  await new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas).adoptProducers()
   fixture.become('writable')
-  deepEqual([await send(2), await send(1, 2)], [['NOT_ENOUGH_REPLICAS'], [7, 8]])
+  deepEqual([await send(2), await send(1, 2)], [['NOT_ENOUGH_REPLICAS'], [1, 2]])
+  deepEqual(await send(0, 1, 2), [0, 1, 2])
+})
+
+test('a node that still has the write fence of a promoted topic returns a retriable error', async () => {
+  const { fixture, send } = await withKnownProducer()
+  const limit = (value: string) =>
+    fixture.node.controller.incrementalAlterConfigs(
+      [
+        {
+          resource: { type: ConfigResourceType.TOPIC, name: 'orders' },
+          changes: [{ key: 'max.message.bytes', operation: 'set', value }],
+        },
+      ],
+      { validateOnly: false },
+    )
+  await limit('78')
+  fixture.become('writable')
+  deepEqual(await send(1), ['NOT_ENOUGH_REPLICAS'])
+  await limit('1000')
+  deepEqual(await send(0, 1), [0, 1])
 })
 
 /** The source has stored batches 1 to 3 and restarted. The mirror lacks them, and their producer is retrying. */

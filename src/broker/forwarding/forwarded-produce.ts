@@ -14,7 +14,7 @@ import { leaderEpochAt } from '../../protocol/batches/batch-layout.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
+import { type Acks, type AppendOutcome, type ClientAppend, failedAppend } from '../../replica/append-from-client.ts'
 import { ClientAppendError } from '../../replica/client-append-error.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { intactClientBatch } from '../../replica/validate-client-batch.ts'
@@ -70,6 +70,8 @@ const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024
 /** Marks a forwarded batch. Clients send -1 or 0, the CRC does not cover the field, and the leader overwrites it. */
 const FORWARDED_LEADER_EPOCH = -2
 const WARNING_INTERVAL_MS = 10_000
+/** The `max.message.bytes` of a write fence. */
+const FENCE_BYTES = 78
 
 export class ForwardedProduce {
   readonly #port: ProduceForwarding
@@ -148,23 +150,44 @@ export class ForwardedProduce {
   /** Undefined if the batch is for the local log. It takes its place in the order in the calling turn. */
   append(call: ForwardingCall, given: ClientBatch): AppendOutcome | Promise<AppendOutcome> | undefined {
     const route = this.#port.route(given.topicId)
-    if (!route && this.#failedBatches.isEmpty) return undefined
+    const forwardingKey = route ? undefined : this.#port.keyInRetryWindow?.(given.topicId)
+    // This node may learn of the stop before its metadata loses the fence. Clients do not retry the fence's error.
+    const isFenced = forwardingKey !== undefined && given.partition.settings.maxMessageBytes === FENCE_BYTES
+    if (!route && !isFenced && this.#failedBatches.isEmpty) return undefined
     try {
       const intact = intactClientBatch(given.records, call.version)
       const batch = { ...given, ...intact, key: `${given.topicId}/${given.index}/${intact.header.producerId}` }
       if (route) return this.#route(call, batch, route)
       // A batch may have failed just before the topic became writable.
-      return this.#admit(batch) ? undefined : behindFailed
+      if (!this.#admit(batch, forwardingKey)) return behindFailed
+      if (!isFenced) return undefined
+      if (hasProducerId(batch.header)) this.#failedBatches.add(batch.key, batch.header)
+      return notForwarded('This node has not applied the removal of the write fence yet.')
     } catch (error) {
       if (!(error instanceof ClientAppendError)) throw error
       return route && failedAppend(error.errorCode, error.message)
     }
   }
 
-  /** The batch must have the producer id under which the log knows its producer. */
-  #admit(batch: IntactBatch): boolean {
-    const isChecked = knowsProducer(batch)
-    const fitsLog = isChecked && batch.partition.log.checkProducer(batch.header).kind !== 'refused'
+  /**
+   * How a batch is appended to the local log. In a retry window, acks=1 waits for the replicas too, because the move to
+   * the Kafka brokers would otherwise lose acknowledged records.
+   */
+  localAppend(
+    call: ForwardingCall,
+    topicId: string,
+    { acks, timeoutMs }: { readonly acks: Acks; readonly timeoutMs: number },
+  ): Pick<ClientAppend, 'acks' | 'timeoutMs' | 'forwardingKey'> {
+    const forwardingKey = this.#port.keyInRetryWindow?.(topicId)
+    if (forwardingKey !== undefined && acks === 1)
+      return { acks: -1, timeoutMs: Math.max(timeoutMs, WAIT_MS_MIN), forwardingKey }
+    return { acks: call.waitsForReplicas ? -1 : acks, timeoutMs: Math.max(0, timeoutMs), forwardingKey }
+  }
+
+  /** Without `forwardingKey`, the batch must have the producer id under which the log knows its producer. */
+  #admit(batch: IntactBatch, forwardingKey?: string): boolean {
+    const isChecked = knowsProducer(batch, forwardingKey)
+    const fitsLog = isChecked && batch.partition.log.checkProducer(batch.header, forwardingKey).kind !== 'refused'
     if (fitsLog) this.#failedBatches.forget(batch.key)
     return fitsLog || this.#failedBatches.admit(batch.key, batch.header, isChecked)
   }
@@ -172,7 +195,7 @@ export class ForwardedProduce {
   #route(call: ForwardingCall, given: IntactBatch, route: ForwardingRoute): AppendOutcome | Promise<AppendOutcome> {
     const { partition, header, key } = given
     const isIdempotent = hasProducerId(header)
-    const producerId = isIdempotent ? forwardedProducerId(given.topicId, header.producerId) : header.producerId
+    const producerId = isIdempotent ? forwardedProducerId(route.forwardingKey, header.producerId) : header.producerId
     const refusal = route.kind === 'held' ? undefined : whyNeverForwarded(given, producerId)
     if (refusal) return this.#refuse(call, `${partition.name} is a mirror. ${refusal}`)
     const batch = { ...given, header: { ...header, producerId: producerId ?? -1n } }

@@ -148,8 +148,7 @@ async function appendOne(broker: BrokerContext, one: OnePartition): Promise<Appe
     partition,
     {
       records: data.records,
-      acks: one.call.waitsForReplicas ? -1 : request.acks,
-      timeoutMs: Math.max(0, request.timeoutMs),
+      ...broker.forwardedProduce.localAppend(one.call, image.id, { acks: request.acks, timeoutMs: request.timeoutMs }),
       produceVersion: origin.version,
       refusal: () => broker.writeGate.refusal(image.id, image.name, 'produce'),
       transaction: check,

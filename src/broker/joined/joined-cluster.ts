@@ -7,6 +7,7 @@ import type { TrueTopicConfigs } from '../../metadata/config-resolution.ts'
 import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/messages/32-describe-configs.ts'
 import type { VersionRange } from '../../protocol/schema/version-range.ts'
 import type { ReadRedirect } from '../read-redirect.ts'
+import type { RemoteVerification } from './remote-transactions.ts'
 
 /** The Kafka broker whose defaults a node reports, with its file, or the reason why they are unknown. */
 export type ConfigDefaults =
@@ -34,6 +35,8 @@ export interface JoinedCluster {
   controllerVersions(apiKey: number): VersionRange | undefined
   /** What clients are told of a mirror's configs in place of those that keep them from writing it. */
   readonly trueTopicConfigs: TrueTopicConfigs
+  /** Sends AddPartitionsToTxn to a coordinator. Resolves to the error code of each partition, by its key. */
+  verifyTransaction?(verification: RemoteVerification): Promise<ReadonlyMap<string, number>>
   /** Where consumers are sent to read. */
   readonly readRedirect: ReadRedirect
 }

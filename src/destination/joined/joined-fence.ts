@@ -142,8 +142,8 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     return this.#takeover.stage(topicId)
   }
 
-  async unstage({ topicId, plan }: Pick<HandOverCompletion, 'topicId' | 'plan'>): Promise<void> {
-    const request = { topicId, plan, action: 'failover', endOffsets: [], configs: new Map() } as const
+  async unstage(of: Pick<HandOverCompletion, 'topicId' | 'plan' | 'keptPartitions'>): Promise<void> {
+    const request = { ...of, action: 'failover', endOffsets: [], configs: new Map() } as const
     await this.#handOver.handOver(request)
     await this.#handOver.grow(request)
   }

@@ -31,7 +31,9 @@ const READ_BYTES_MAX = 4 * 1024 * 1024
 
 const NO_LIMITS = retentionLimits(() => undefined)
 
-const ENDING: ReadonlySet<LogOperation['kind']> = new Set(['reclaim', 'start-at', 'abort', 'reset', 'adopt'])
+const ENDING: ReadonlySet<LogOperation['kind']> = new Set(['reclaim', 'start-at', 'abort', 'reset'])
+
+const NO_LOG = { logStartOffset: 0, logEndOffset: 0, highWatermark: 0, leaderEpoch: -1, isEmpty: true }
 
 export class MirrorLogService {
   readonly #options: MirrorLogServiceOptions
@@ -55,6 +57,7 @@ export class MirrorLogService {
   }
 
   async #serve({ topicId, partition, leaderEpoch, operation }: LogRequest): Promise<LogResponse> {
+    if (operation.kind === 'probe') return { state: NO_LOG }
     const log = await this.#options.open(topicId, partition)
     const present = log.state().leaderEpoch
     if (present !== leaderEpoch)
@@ -68,6 +71,7 @@ export class MirrorLogService {
 /** Runs the operation and returns the response fields other than `state`. */
 async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<LogResponse, 'state'>> {
   switch (operation.kind) {
+    case 'probe':
     case 'state':
       return {}
     case 'look':
@@ -101,9 +105,6 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
     case 'reset':
       await log.resetProducers(operation.producerIds.map(BigInt))
       return producersOf(log)
-    case 'adopt':
-      await log.adoptProducers()
-      return producersOf(log)
     case 'abort': {
       const aborted = await log.abortOpenTransactions()
       return { ...producersOf(log), aborted: aborted.map(toWireTransaction) }
@@ -114,6 +115,6 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
 function producersOf(log: LockstepLog): Pick<LogResponse, 'producers'> {
   const open = log.openTransactions().map(toWireTransaction)
   const ids = log.producerIds().map(String)
-  const adoptionOffsets = log.adoptionOffsets()
-  return { producers: { idMax: String(log.producerIdMax()), ids, open, canReset: true, adoptionOffsets } }
+  const retrying = log.retryingProducerIds()?.map(String)
+  return { producers: { idMax: String(log.producerIdMax()), ids, open, canReset: true, ...(retrying && { retrying }) } }
 }

@@ -7,6 +7,8 @@ import type { Uuid } from '../../core/uuid.ts'
 import { MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
 
 export type LogOperation =
+  /** Succeeds on any node of release 0.4.0 or newer, whether or not it leads. The returned state is meaningless. */
+  | { readonly kind: 'probe' }
   /** Returns only the log state. */
   | { readonly kind: 'state' }
   /** Returns the log state and the producer state. */
@@ -23,7 +25,6 @@ export type LogOperation =
   | { readonly kind: 'start-at'; readonly offset: number }
   | { readonly kind: 'abort' }
   | { readonly kind: 'reset'; readonly producerIds: readonly string[] }
-  | { readonly kind: 'adopt' }
 
 export interface LogRequest {
   readonly topicId: Uuid
@@ -46,8 +47,8 @@ export interface WireProducers {
   readonly open: readonly WireTransaction[]
   /** Absent in responses of older nodes, which ignore a `reset` request. */
   readonly canReset?: true
-  /** Absent in responses of older nodes, which cannot adopt forwarded producers. */
-  readonly adoptionOffsets?: number
+  /** Absent in responses of nodes before 0.4.0, which do not recognize the retries of forwarded producers. */
+  readonly retrying?: readonly string[]
 }
 
 export interface LogResponse {

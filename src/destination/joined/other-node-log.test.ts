@@ -21,7 +21,7 @@ function fixture() {
   const service = new MirrorLogService({
     async open() {
       if (state.gone) throw new PartitionUnavailable(6, 'it is led by 1003 now')
-      return new FakeMirrorLog(partition, new CrashingProcess(), topicId)
+      return new FakeMirrorLog(partition, new CrashingProcess())
     },
     endingProblem: () => state.ending,
   })
@@ -40,15 +40,16 @@ function fixture() {
   return { partition, state, open, sent }
 }
 
-test('it adopts forwarded producers, but only for a stopping mirror', async () => {
-  const { partition, state, open } = fixture()
-  partition.append(batchAt(0, 3, { producerId: forwardedProducerId(topicId, 4n) ?? -1n }))
+test('it reports the forwarded producers that can retry, which a leader of release 0.3.0 does not', async () => {
+  const { partition, open } = fixture()
+  const producerId = forwardedProducerId(topicId, 4n) ?? -1n
+  partition.append(batchAt(0, 3, { producerId }))
   const log = await open()
-  strictEqual(log.adoptionOffsets(), 8)
-  await rejects(log.adoptProducers(), /it does not stop/)
-  state.ending = undefined
-  await log.adoptProducers()
-  deepStrictEqual([log.state().logEndOffset, log.adoptionOffsets(), log.producerIds()], [11, 0, [4n]])
+  deepStrictEqual(log.retryingProducerIds(), [producerId])
+  const producers = { idMax: '-1', ids: [String(producerId)], open: [], canReset: true, adoptionOffsets: 8 } as const
+  const call = async () => ({ state: log.state(), producers })
+  const older = await OtherNodeLog.open({ topicId, partition: 0, leader: 1002, leaderEpoch: 5, call })
+  strictEqual(older.retryingProducerIds(), undefined)
 })
 
 test('it is looked at and read as if it were here', async () => {

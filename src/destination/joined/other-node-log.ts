@@ -6,6 +6,8 @@
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { MirrorLogState, OpenTransaction } from '../../link/ports/index.ts'
+import { lockstepNode } from '../../metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { LockstepLog } from '../producer-logs.ts'
 import { nodeCallBatches, type SendToNode } from './node-call-batches.ts'
 import {
@@ -80,12 +82,8 @@ export class OtherNodeLog implements LockstepLog {
     await this.#request({ kind: 'reset', producerIds: producerIds.map(String) })
   }
 
-  adoptionOffsets(): number {
-    return this.#producers.adoptionOffsets ?? 0
-  }
-
-  async adoptProducers(): Promise<void> {
-    await this.#request({ kind: 'adopt' })
+  retryingProducerIds(): readonly bigint[] | undefined {
+    return this.#producers.retrying?.map(BigInt)
   }
 
   async lastBatch(): Promise<LogResponse['lastBatch']> {
@@ -124,6 +122,17 @@ export class OtherNodeLog implements LockstepLog {
     this.#producers = response.producers ?? this.#producers
     return response
   }
+}
+
+/** True unless every other active node with a replica of the topic confirms that it runs release 0.4.0 or newer. */
+export async function hasOlderReplica(
+  { image, brokerId, call }: { image: MetadataImage; brokerId: number; call: OtherNodeLogOptions['call'] },
+  topicId: Uuid,
+): Promise<boolean> {
+  const replicas = new Set(image.topics.get(topicId)?.partitions.flatMap(partition => partition.replicas))
+  const nodes = [...replicas].filter(id => id !== brokerId && lockstepNode(image, id)?.isActive)
+  const probe = { topicId, partition: 0, leaderEpoch: -1, operation: { kind: 'probe' } } as const
+  return (await Promise.allSettled(nodes.map(id => call(id, probe)))).some(({ status }) => status === 'rejected')
 }
 
 /** Sends log requests to the nodes that lead the partitions. Concurrent requests to one node share a call. */

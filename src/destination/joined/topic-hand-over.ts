@@ -88,14 +88,15 @@ export class TopicHandOver {
   }
 
   /**
-   * Resolves to warnings for the operator, once Kafka brokers lead all partitions in new leader epochs. `unfence` runs
-   * when the brokers have the whole log, before those that it is given begin to lead.
+   * Resolves to warnings for the operator, once Kafka brokers lead all but the kept partitions in new leader epochs.
+   * `unfence` runs when the brokers have the whole log, before those that it is given begin to lead.
    */
   async handOver(
     request: HandOverCompletion,
     unfence?: (topic: TopicImage, leaders: readonly number[]) => Promise<void>,
   ): Promise<readonly string[]> {
-    const { topicId, action, plan: text, endOffsets } = request
+    const { topicId, action, plan: text, endOffsets, keptPartitions } = request
+    const isMoved = ({ partition }: PartitionStanding): boolean => !keptPartitions?.has(partition)
     const topic = this.#topic(topicId)
     if (!topic) return []
     const plan = parsePlan(text)
@@ -108,17 +109,17 @@ export class TopicHandOver {
       const blocker = blockerOf(standing, action, minIsr)
       if (blocker !== undefined) throw new Error(`partition ${standing.partition}: ${blocker}`)
     }
-    const remaining = await this.#cancelCopies(this.#topic(topicId) ?? topic, ours)
+    const remaining = await this.#cancelCopies(this.#topic(topicId) ?? topic, ours.filter(isMoved))
     await unfence?.(
       topic,
       remaining.flatMap(({ inSync }) => inSync.slice(0, 1)),
     )
     const cordoned = await this.#moveToBrokers(topic, remaining, action)
     const standings = this.#standings(this.#topic(topicId) ?? topic, plan)
-    const pending = standings.filter(({ isOurs }) => isOurs)
+    const pending = standings.filter(isMoved).filter(({ isOurs }) => isOurs)
     if (pending.length > 0)
       throw new Error(`${pending.length} of ${topic.partitions.length} partitions are waiting for their new replicas`)
-    const mirrored = standings.filter(({ partition }) => (endOffsets[partition] ?? -1) >= 0)
+    const mirrored = standings.filter(isMoved).filter(({ partition }) => (endOffsets[partition] ?? -1) >= 0)
     const unsettled = mirrored.filter(
       ({ partition, inSync }) => inSync.length < minIsr || request.withOpenTransactions?.has(partition),
     )
@@ -223,7 +224,8 @@ export class TopicHandOver {
       .flatMap(({ partition }) => {
         const replicas = plan.replicas[partition]?.filter(id => this.#options.controller.image.brokers.has(id)) ?? []
         const present = topic.partitions[partition]?.replicas ?? []
-        return replicas.some(id => !present.includes(id)) ? [{ topic: topic.name, partition, replicas }] : []
+        // The operator may have moved a partition that left the nodes earlier in a retry window.
+        return present.length < replicas.length ? [{ topic: topic.name, partition, replicas }] : []
       })
     try {
       await this.#reassign(requested)

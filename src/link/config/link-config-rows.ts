@@ -134,6 +134,12 @@ const syncRows = {
       'Lets producers write to active mirrors, by forwarding their batches to the source. ' +
       "The link's principal needs WRITE there. Not available in client mode.",
   }),
+  'mirror.produce.forwarding.retry.window.ms': ms(
+    300_000,
+    'In joined mode, how long the nodes may keep leading a stopped mirror, to recognize the retries of forwarded ' +
+      "producers. Keep it at or above the producers' delivery.timeout.ms. 0 ends the window at once.",
+    0,
+  ),
   'mirror.keep.retention.on.failover': booleanRow({
     default: false,
     doc: 'Sets retention.ms and retention.bytes to -1 at failover, until you change them.',

@@ -306,7 +306,7 @@ export class FakeCluster {
   async #openLog(process: CrashingProcess, topicId: Uuid, partition: number): Promise<FakeMirrorLog> {
     const log = this.topics.get(topicId)?.logs[partition]
     if (!log) throw new Error(`partition ${partition} of ${topicId} is not open here`)
-    return new FakeMirrorLog(log, process, topicId)
+    return new FakeMirrorLog(log, process)
   }
 
   #changed(): void {

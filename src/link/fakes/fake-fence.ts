@@ -47,6 +47,8 @@ export class FakeFence {
   copying: string | undefined
   /** Topics of others that were copied here, and have not been given back. */
   readonly taken = new Set<Uuid>()
+  /** The partitions of writable topics that the nodes still lead. */
+  readonly kept = new Map<Uuid, readonly number[]>()
   obsoleteAllows: readonly AclBinding[] = []
   /** The topics whose release was asked to keep the ALLOW entry. */
   readonly keptAllows = new Set<Uuid>()
@@ -123,7 +125,11 @@ export class FakeFence {
           this.taken.add(topicId)
           return this.copying
         }),
-      unstage: ({ topicId }) => process.effect('unstage', () => void this.taken.delete(topicId)),
+      unstage: ({ topicId, keptPartitions = [] }) =>
+        process.effect('unstage', () => {
+          this.taken.delete(topicId)
+          this.kept.set(topicId, [...keptPartitions])
+        }),
       blockWrites: topicId => process.effect('block writes', () => this.#close(topicId)),
       takeOver: topicId =>
         process.effect('take over', () => {
@@ -142,8 +148,9 @@ export class FakeFence {
       isTakenAway: (topicId, partition) => this.takenAway.has(`${topicId}/${partition}`),
       preview: async () => ({ blockers: this.blockers, warnings: this.warnings }),
       plan: topicId => `plan of ${topicId}`,
-      complete: ({ topicId, configs, keepsAllow }) =>
+      complete: ({ topicId, configs, keepsAllow, keptPartitions = [] }) =>
         process.effect('hand over', () => {
+          this.kept.set(topicId, [...keptPartitions])
           if (keepsAllow) this.keptAllows.add(topicId)
           this.taken.delete(topicId)
           if (this.forwarding.delete(topicId)) this.#compress(topicId, undefined)

@@ -2,14 +2,13 @@
 
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { KafkaLog, LockstepLog } from '../../destination/producer-logs.ts'
-import { adoptionBatches, adoptionOffsets, producersToAdopt } from '../../log/adopt-producers.ts'
-import type { ProducerEntry } from '../../log/producer-entry.ts'
+import { retryingProducerIds } from '../../log/forwarded-producers.ts'
 import { ProducerState } from '../../log/producer-state.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { type BatchHeader, isControl, isTransactional, readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { batchesIn, bytesOfBatch, completeBytes } from '../../protocol/batches/batch-iteration.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
-import { isForwardedBy, isForwardedProducerId, localProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { isForwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
 import type { AppendResult, MirrorLog, MirrorLogState, OpenTransaction } from '../ports/index.ts'
@@ -92,10 +91,8 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
   readonly canResetProducers = true
   readonly #partition: FakePartition
   readonly #process: CrashingProcess
-  readonly #topicId: string
 
-  constructor(partition: FakePartition, process: CrashingProcess, topicId = '') {
-    this.#topicId = topicId
+  constructor(partition: FakePartition, process: CrashingProcess) {
     this.#partition = partition
     this.#process = process
   }
@@ -213,33 +210,15 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
   }
 
   async resetProducers(producerIds: readonly bigint[]): Promise<void> {
-    for (const producerId of producerIds.filter(id => !this.#isAdopted(id)))
+    for (const producerId of producerIds)
       await this.#process.effect('append reset marker', () => {
         const { logEndOffset: offset, leaderEpoch } = this.#partition
         this.#partition.append(buildResetMarker({ producerId, offset, timestamp: 0n, leaderEpoch }))
       })
   }
 
-  #isAdopted(producerId: bigint): boolean {
-    const { batches } = this.#partition
-    const next = batches[batches.findLastIndex(({ header }) => header.producerId === producerId) + 1]?.header
-    if (!next || hasProducerState(next)) return false
-    return isForwardedBy(this.#topicId, next.producerId) && localProducerId(next.producerId) === producerId
-  }
-
-  #toAdopt(): ProducerEntry[] {
-    return producersToAdopt(this.#topicId, this.#partition.producerState().entries())
-  }
-
-  adoptionOffsets(): number {
-    return adoptionOffsets(this.#toAdopt())
-  }
-
-  async adoptProducers(): Promise<void> {
-    const { logEndOffset: offset, leaderEpoch } = this.#partition
-    const bytes = adoptionBatches(this.#toAdopt(), { offset, leaderEpoch, timestamp: 0n })
-    for (const header of batchesIn(bytes))
-      await this.#process.effect('adopt producer', () => this.#partition.append(bytesOfBatch(bytes, header)))
+  retryingProducerIds(): readonly bigint[] {
+    return retryingProducerIds(this.#partition.producerState())
   }
 
   async retentionBytesAtRisk({ retentionMs, retentionBytes }: RetentionLimits): Promise<number> {

@@ -17,6 +17,7 @@ import { finishMirrorCreation } from './mirrors/create-mirror.ts'
 import { continueStop } from './mirrors/failover-mirror.ts'
 import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
 import { continueRestore, isRestoring } from './restore/continue-restore.ts'
+import { advanceRetryWindow, isInRetryWindow, RETRY_WINDOW_POLL_MS } from './stop/retry-window.ts'
 
 export class Reconciler {
   readonly #context: OperationContext
@@ -27,6 +28,7 @@ export class Reconciler {
   #running: Promise<void> | undefined
   #again = false
   #retry: Timer | undefined
+  #windowPoll: Timer | undefined
   #stopped = false
 
   constructor(context: OperationContext) {
@@ -54,6 +56,7 @@ export class Reconciler {
   async stop(): Promise<void> {
     this.#stopped = true
     this.#retry?.cancel()
+    this.#windowPoll?.cancel()
     await this.#running
     await Promise.all([...this.#runtimes.values()].map(runtime => runtime.close()))
     await Promise.all(this.#continuing.values())
@@ -123,10 +126,25 @@ export class Reconciler {
         this.#context.operations.run(queue, () => changeFence(this.#context, record)),
       )
     }
+    this.#pollRetryWindows()
     for (const { linkId, deletingSinceMs } of desired.links()) {
       if (deletingSinceMs === undefined || desired.problemOf(linkId) !== undefined) continue
       this.#continue(`deletion of ${linkQueue(linkId)}`, () => finishLinkDeletion(this.#context, linkId))
     }
+  }
+
+  /** Nothing notifies the coordinator when a forwarded producer can no longer retry. */
+  #pollRetryWindows(): void {
+    const context = this.#context
+    if (this.#stopped || this.#windowPoll || !context.coordinates()) return
+    const open = () => context.desired.mirrors().filter(isInRetryWindow)
+    if (open().next().done) return
+    this.#windowPoll = context.clock.after(RETRY_WINDOW_POLL_MS, () => {
+      this.#windowPoll = undefined
+      for (const record of context.coordinates() ? open() : [])
+        this.#continue(`retry window of ${mirrorQueue(record)}`, () => advanceRetryWindow(context, record))
+      this.#pollRetryWindows()
+    })
   }
 
   /** The stops of one link run as one set, and so do its restores. */

@@ -83,8 +83,13 @@ export interface Takeover {
 export interface LeadershipTransfer {
   /** Starts to copy the topic to this node while clients still write. Resolves at once, to the blocker if any. */
   stage(topicId: Uuid): Promise<string | undefined>
-  /** Undoes `stage`, given the plan of the handover. */
-  unstage(request: { readonly topicId: Uuid; readonly plan: string }): Promise<void>
+  /** Gives a writable topic to the other brokers, by the plan of its handover. It undoes `stage`. */
+  unstage(request: {
+    readonly topicId: Uuid
+    readonly plan: string
+    /** These partitions stay on the nodes. */
+    readonly keptPartitions?: ReadonlySet<number>
+  }): Promise<void>
   /** Blocks client writes at every broker. A release undoes it. */
   blockWrites(topicId: Uuid): Promise<void>
 }

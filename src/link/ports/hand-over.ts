@@ -31,6 +31,8 @@ export interface HandOverCompletion {
   readonly configs: ReadonlyMap<string, string>
   /** The fence's ALLOW is also a synced ACL. Deleting it would lock out the clients that it admits at the source. */
   readonly keepsAllow?: boolean
+  /** Partitions that become writable, but stay on the nodes until `LeadershipTransfer.unstage`. */
+  readonly keptPartitions?: ReadonlySet<number>
 }
 
 /** A log whose mirroring has stopped, before the handover appends to it. */
@@ -54,6 +56,8 @@ export interface HandOverRequest {
   readonly topic: string
   readonly topicId: Uuid
   readonly action?: HandOverAction | undefined
+  /** The mirror's part of its forwarded producer ids. The default is the topic id. */
+  readonly forwardingKey?: string
   /** Where a log that was never fetched must begin; index = partition. */
   readonly startOffsets: readonly number[]
   /** The partitions that still belong to the mirror. Clients may be writing to the others. */
@@ -74,6 +78,7 @@ export interface HandOverPreviews {
   previewLogs(
     topicId: Uuid,
     partitions: readonly number[],
+    forwardingKey?: string,
   ): Promise<{ readonly logs: readonly FinalLog[]; readonly warnings: readonly string[] }>
 }
 
@@ -88,6 +93,8 @@ export interface HandOver {
   prepare(
     request: HandOverRequest,
   ): Promise<{ readonly endOffsets: ReadonlyMap<number, number>; readonly warnings: readonly string[] }>
+  /** The partitions that a node leads, and in which a producer may still retry a batch that was forwarded. */
+  retriedPartitions?(topicId: Uuid, partitions: readonly number[], forwardingKey: string): Promise<readonly number[]>
   /** Ends the waits of `prepare` for good, because the engine is stopping. The next coordinator continues the stop. */
   interrupt?(): void
   /** What another process needs to continue a release. The engine stores it without reading it. */

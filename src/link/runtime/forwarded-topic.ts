@@ -5,7 +5,7 @@ import { producerIdAt } from '../../protocol/batches/batch-layout.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import { holdsForwarding } from '../state/forwarding-hold.ts'
-import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { LinkRuntime } from './link-runtime.ts'
@@ -45,22 +45,22 @@ export class ForwardedTopic {
   }
 
   route(record: MirrorRecord): ForwardingRoute {
-    const { linkId } = this
+    const mirror = { linkId: this.linkId, forwardingKey: forwardingKeyOf(record) }
     this.update(record)
     if (this.#held) {
       const message = `${this.#subject(record)} is being switched over.`
-      return { kind: 'held', linkId, message, sinceMs: this.#held.sinceMs, released: this.#held.release.signal }
+      return { kind: 'held', ...mirror, message, sinceMs: this.#held.sinceMs, released: this.#held.release.signal }
     }
     const runtime = this.#parts.runtime(this.linkId)
     const producer = runtime?.source?.producer
     if (!this.#following || !producer || !runtime.fetches(record.mirrorTopic, record.topicId))
-      return { kind: 'unavailable', linkId, message: `${this.#subject(record)} ${whyUnavailable(record, runtime)}.` }
+      return { kind: 'unavailable', ...mirror, message: `${this.#subject(record)} ${whyUnavailable(record, runtime)}.` }
     const interrupted = this.#following.signal
     const topic = { name: record.sourceTopic, topicId: record.sourceTopicId }
     const metricsOf = (partition: number) => runtime.mirror(record.mirrorTopic)?.metrics[partition]
     return {
       kind: 'open',
-      linkId,
+      ...mirror,
       interrupted,
       lagMs: partition => {
         const progress = metricsOf(partition)?.progressAt(this.#parts.clock.monotonicMs())

@@ -2,8 +2,8 @@
 import type { ForwardingRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { forwardsProduce } from '../config/forwarding-configs.ts'
-import { isBecomingMirror } from '../state/fenced-mirror.ts'
-import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { admitsWriters, isBecomingMirror } from '../state/fenced-mirror.ts'
+import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import { ForwardedTopic, type ForwardedTopicParts } from './forwarded-topic.ts'
 
 export class Forwarder implements ProduceForwarding {
@@ -20,10 +20,18 @@ export class Forwarder implements ProduceForwarding {
   route(topicId: string): ForwardingRoute | undefined {
     const record = this.#isReplayed() ? this.#forwarded(topicId as Uuid) : undefined
     if (!record) return undefined
-    if (this.#isStopped) return { kind: 'unavailable', linkId: record.linkId, message: 'This node is shutting down.' }
+    const forwardingKey = forwardingKeyOf(record)
+    if (this.#isStopped)
+      return { kind: 'unavailable', linkId: record.linkId, forwardingKey, message: 'This node is shutting down.' }
     const topic = this.#topics.get(record.topicId) ?? new ForwardedTopic(this.#parts, record.linkId)
     this.#topics.set(record.topicId, topic)
     return topic.route(record)
+  }
+
+  keyInRetryWindow(topicId: string): string | undefined {
+    for (const record of this.#parts.desired.mirrorsOfTopic(topicId as Uuid))
+      if (record.retryWindow && (record.state === 'STOPPED' || admitsWriters(record))) return forwardingKeyOf(record)
+    return undefined
   }
 
   /**

@@ -12,6 +12,7 @@ import {
 } from './records/mirror-record.ts'
 import {
   allowedActions,
+  isOrdinaryLog,
   type MirrorTopicEvent,
   type MirrorTopicState,
   mirrorTopicTable,
@@ -99,8 +100,10 @@ function entered(record: MirrorRecord, state: MirrorTopicState, detail: Transiti
   const { event, reason, timeMs } = detail
   const { promoteHold: _ended, ...kept } = record
   const { fence: _removed, operatorAcls: _merged, ...unfenced } = kept
+  const { retryWindow: _closed, ...converted } = { ...kept, convertedMs: timeMs }
+  const becomesMirror = isOrdinaryLog(record.state) && !isOrdinaryLog(state)
   return {
-    ...(state === 'STOPPED' ? unfenced : kept),
+    ...(state === 'STOPPED' ? unfenced : becomesMirror ? converted : kept),
     state,
     stateEpoch: record.stateEpoch + 1,
     stateTimeMs: timeMs,

@@ -4,6 +4,7 @@
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { continuedEntry } from '../../log/forwarded-producers.ts'
 import { checkProducer } from '../../log/producer-check.ts'
 import { isControl, readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
@@ -219,7 +220,7 @@ test('a promote that is killed anywhere ends STOPPED with everything after it wa
 })
 
 for (const action of ['failover', 'promote'] as const)
-  test(`a ${action} that is killed anywhere gives the replicas the state of each forwarded producer`, async () => {
+  test(`a ${action} that is killed anywhere keeps the state of each forwarded producer, for a time`, async () => {
     const records = [{ timestamp: 1000n, key: null, value: null }]
     const batch = (producerId: bigint | undefined, baseSequence: number, baseOffset = 0) =>
       buildBatch({ records, baseOffset, leaderEpoch: 0, producerId: producerId ?? -1n, producerEpoch: 0, baseSequence })
@@ -258,18 +259,27 @@ for (const action of ['failover', 'promote'] as const)
         deepEqual([status, stopPoints[0]?.stopOffset], ['STOPPED', 14], killedAt)
         const log = fixture.cluster.topicNamed('orders')?.logs[0]
         ok(log)
+        const topicId = fixture.cluster.topicNamed('orders')?.topicId
+        ok(topicId)
+        const key = fixture.engine.forwarding.keyInRetryWindow(topicId)
         const verdicts = (id: bigint) =>
           [0, 1, 2, 3].map(sequence => {
             const header = readBatchHeader(batch(id, sequence), 0)
-            return checkProducer(header, log.producerState().entry(id), { origin: 'client' }).kind
+            return checkProducer(header, continuedEntry(log.producerState(), id, key), { origin: 'client' }).kind
           })
         deepEqual(verdicts(4n), ['duplicate', 'duplicate', 'ok', 'refused'], killedAt)
         deepEqual(verdicts(5n), ['duplicate', 'ok', 'refused', 'refused'], killedAt)
-        deepEqual(log.producerIds(0).toSorted(), [4n, 5n], killedAt)
+        const added = log.batches.filter(({ header }) => header.baseOffset >= 14)
+        deepEqual(
+          added.map(({ header }) => [header.producerId, header.producerEpoch]),
+          [[4n, -1]],
+          killedAt,
+        )
+        deepEqual(fixture.cluster.fence.kept.get(topicId), [0], killedAt)
         ok(fixture.cluster.producerIdFloor <= 5n, killedAt)
       },
     })
-    equal(reached.filter(text => text.endsWith('adopt producer')).length, 24)
+    equal(reached.filter(text => text.endsWith('append reset marker')).length, 2)
   })
 
 async function checkFailedOverOrMirroring(fixture: EngineFixture, killedAt: string): Promise<void> {

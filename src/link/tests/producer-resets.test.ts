@@ -74,7 +74,7 @@ test('if the node cannot take the leadership, the failover completes and names t
   await fixture.engine.stop()
 })
 
-test('a dry run counts the offsets of an adoption, and a Kafka leader that prevents it causes a warning', async () => {
+test('a forwarded producer takes no offset, and a Kafka leader that cannot recognize its retries causes a warning', async () => {
   for (const isLedByKafka of [false, true]) {
     const { fixture, log, failOver } = await setUp()
     const producerId = forwardedProducerId(fixture.cluster.topicNamed('orders')?.topicId ?? '', 20n) ?? -1n
@@ -85,7 +85,7 @@ test('a dry run counts the offsets of an adoption, and a Kafka leader that preve
     for (const validateOnly of [true, false]) {
       const row = await failOver(validateOnly)
       if (isLedByKafka) match(row?.warnings?.join() ?? '', /the forwarded producers 20 lose their sequence numbers/)
-      else deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, row?.warnings], [5, 15, []])
+      else deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, row?.warnings], [5, 8, []])
     }
     await fixture.engine.stop()
   }

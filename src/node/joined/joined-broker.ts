@@ -4,6 +4,7 @@
  */
 
 import type { BrokerConfigs, JoinedCluster } from '../../broker/joined/joined-cluster.ts'
+import { verifyRemotely } from '../../broker/joined/remote-transactions.ts'
 import { ReplicaRedirect } from '../../broker/joined/replica-redirect.ts'
 import type { ControllerRequests } from '../../controller/joined/controller-requests.ts'
 import { forwardRequest } from '../../controller/joined/request-forwarding.ts'
@@ -23,11 +24,13 @@ import { controllerOfCoordinators } from './coordinator-topics.ts'
  */
 export function joinedCluster({
   controllerRequests,
+  connections,
   clock,
   trueTopicConfigs,
   brokerConfigs,
 }: {
   controllerRequests: ControllerRequests
+  connections?: BrokerConnections
   clock: Clock
   trueTopicConfigs: TrueTopicConfigs
   brokerConfigs?: BrokerConfigs
@@ -45,6 +48,7 @@ export function joinedCluster({
       return forwardRequest(controllerRequests, request)
     },
     controllerVersions: apiKey => controllerRequests.servedVersions(apiKey),
+    ...(connections && { verifyTransaction: verification => verifyRemotely(connections, verification) }),
     trueTopicConfigs,
     brokerConfigs,
     readRedirect,

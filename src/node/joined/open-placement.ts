@@ -32,6 +32,7 @@ export interface PlacementParts {
   readonly leadingProblem: (topicId: Uuid, partition: number) => string | undefined
   /** Is it a mirror that is neither on its way to become one nor to stop? */
   readonly isMirroring: (topicId: Uuid) => boolean
+  readonly isInRetryWindow: (topicId: Uuid) => boolean
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
@@ -58,7 +59,13 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
     random,
   } = parts
   const logger = parts.logger.child({ component: 'placement' })
-  const ownerOf = topicOwners({ image: () => controller.image, statusOf, outdatedState, clock })
+  const ownerOf = topicOwners({
+    image: () => controller.image,
+    statusOf,
+    outdatedState,
+    isInRetryWindow: parts.isInRetryWindow,
+    clock,
+  })
   const shared = { brokerId, controller, ownerOf, clock, logger }
   const evictor = new Evictor({ ...shared, random })
   const watch = new MirrorWatch({ ...shared, leadingProblem })

@@ -206,12 +206,14 @@ async function serveClients({ settings, environment, startup }: Start, of: Clust
   const responseBudget = new ByteBudget(settings.responseBytesMax)
   const { cluster: joined, metrics } = joinedCluster({
     ...{ controllerRequests: of.controllerRequests, clock },
+    connections: of.connections,
     brokerConfigs: of.brokerConfigs,
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
   })
   const parts = { controller, replicas, producerIds, writeGate, coordinators, responseBudget, joined }
   const forwarding: ProduceForwarding = {
     route: topicId => engine.forwarding.route(topicId),
+    keyInRetryWindow: topicId => engine.forwarding.keyInRetryWindow(topicId),
     leaders: {
       isCutOff: () => of.destination.staleReason() !== undefined,
       isLedBehindFence: (topicId, partition) => isLedBehindFence(controller.image, topicId as Uuid, partition),
@@ -250,6 +252,7 @@ async function watchPlacement({ settings, environment, startup }: Start, of: Clu
     outdatedState: of.outdatedState,
     leadingProblem,
     isMirroring: (topicId: Uuid) => engine.fences.isMirroring(topicId),
+    isInRetryWindow: (topicId: Uuid) => engine.forwarding.keyInRetryWindow(topicId) !== undefined,
     clock,
     random,
     logger,

@@ -58,8 +58,8 @@ async function startProducer(t: TestContext, topic: string) {
   await progress()
   return {
     progress,
-    /** The destination must then have each record once, in order. */
-    async stop(): Promise<void> {
+    /** The destination must then have each record once, in order, and no other batch than `added` offsets. */
+    async stop(added = 0): Promise<void> {
       await progress()
       isRunning = false
       await running
@@ -67,6 +67,9 @@ async function startProducer(t: TestContext, topic: string) {
       const records = await visibleRecords(west, topic)
       const values = (partition: number) => records.filter(of => of.partition === partition).map(({ value }) => value)
       deepEqual([values(0), values(1)], [sent, sent])
+      const offsets = (partition: number) => records.filter(of => of.partition === partition).map(of => of.offset)
+      deepEqual([offsets(0).at(-1), offsets(1)], [sent.length - 1 + added, [...sent.keys()]])
+      equal((await batchesOnDisk(west, topic, 1)).length, sent.length)
     },
   }
 }
@@ -84,7 +87,7 @@ async function cutover(flags: string): Promise<void> {
   equal(status, 0, stderr)
 }
 
-test('a promote, after which a consumer skips the empty batches', async t => {
+test('a promote, which adds nothing to the log', async t => {
   const topic = 'promoted'
   await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
@@ -112,7 +115,7 @@ test('a promote that waits for a transaction at the source forwards meanwhile', 
   equal((await west.link.describe(topic)).mirror_status, 'PENDING_STOPPED')
   await transaction.abort()
   await west.link.waitForStatus(topic, 'STOPPED')
-  await producer.stop()
+  await producer.stop(2)
 })
 
 test('a cutover that is rolled back, and one that completes behind its write block', async t => {
@@ -130,7 +133,7 @@ test('a cutover that is rolled back, and one that completes behind its write blo
   equal((await cutoverNow()).stranded_records, 0)
 })
 
-test('a reverse, after which the old source copies the empty batches', async t => {
+test('a reverse, after which the old source copies the topic', async t => {
   const topic = 'reversed'
   await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
@@ -155,8 +158,16 @@ test('a failover while the source is frozen, and the restore of that source', as
   await assertCopy(east, topic)
 })
 
-const send = (topic: string, sequence: number) =>
-  eventually(async () => equal((await writeRaw(west.node, topic, { sequence })).error, 'NONE'))
+/** The producer is alone in its partition, so each of its batches belongs at the offset of its sequence number. */
+async function send(topic: string, sequence: number): Promise<void> {
+  const offset = await eventually(async () => {
+    const response = await writeRaw(west.node, topic, { sequence })
+    equal(response.error, 'NONE')
+    return response.offset
+  })
+  equal(offset, sequence)
+}
+
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => from + index)
 
 test('the last five batches are recognized after restarts before and after a failover', async () => {

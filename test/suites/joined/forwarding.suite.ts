@@ -28,10 +28,15 @@ const MIGRATED = 'migrated'
 const FAILED_OVER = 'failed-over'
 /** The load does not write to this mirror. */
 const GUARDED = 'guarded'
+/** Only the raw producer writes to this mirror. The nodes die in its retry window. */
+const ABANDONED = 'abandoned'
 const LOADED = [MIGRATED, FAILED_OVER]
-const TOPICS = [...LOADED, GUARDED]
+const TOPICS = [...LOADED, GUARDED, ABANDONED]
 const DENY: Acl = ['TOPIC', GUARDED, 'LITERAL', 'User:*', '*', 'WRITE', 'DENY']
 const ONE_RECORD = { partition: 0, records: [{ key: 'single', value: '0' }] }
+/** The source's producer ids could collide with the destination's, and would then get reset markers. */
+const DIRECT_RECORD = { ...ONE_RECORD, idempotent: false }
+const WINDOW_KEY = 'mirror.produce.forwarding.retry.window.ms'
 
 const skip = skipWithout('java', 'python', 'go')
 const opened = new Opened()
@@ -54,10 +59,10 @@ function proof(name: string, body: () => Promise<void>): void {
 const aclsOn = async (topic: string) =>
   JSON.stringify(await site.here.call('admin-security', { op: 'acls', filter: ['TOPIC', topic, 'LITERAL'] }))
 
-const inSync = (side: TopicSide, replicas: number) =>
+const inSync = (side: TopicSide, replicas: number, topics = TOPICS) =>
   eventually(
     async () => {
-      for (const topic of TOPICS)
+      for (const topic of topics)
         for (const { isr } of (await side.describe(topic)).partitions) equal(isr.length, replicas, topic)
     },
     { intervalMs: 500 },
@@ -97,14 +102,14 @@ const cutoverIn = (state: string) =>
     return found
   })
 
-/** Sends a batch of a producer whose retries the test controls, and returns the error that the leader gives it. */
+/** Sends a batch of a producer whose retries the test controls, and returns its offset or the leader's error. */
 const sendRaw = (topic: string, sequence: number) =>
   eventually(async () => {
     const leader = (await site.here.describe(topic)).partitions[0]?.leader ?? -1
     const bootstrap = site.nodes[leader - 1001]?.bootstrap ?? site.cluster.node(leader).address
-    const { error } = await writeRaw({ bootstrap, auth: authOf('app') }, topic, { sequence })
+    const { error, offset } = await writeRaw({ bootstrap, auth: authOf('app') }, topic, { sequence })
     match(error, /^(NONE|OUT_OF_ORDER_SEQUENCE_NUMBER)$/)
-    return error
+    return error === 'NONE' ? offset : error
   })
 
 const rawRecords = async (topic: string) =>
@@ -113,9 +118,39 @@ const rawRecords = async (topic: string) =>
 /** The producer has sent the sequence numbers 0 to 6 through the mirror, and resends those that can be in flight. */
 async function assertRetriesAreRecognized(topic: string): Promise<void> {
   const before = await rawRecords(topic)
-  for (const sequence of [2, 3, 4, 5, 6]) equal(await sendRaw(topic, sequence), 'NONE')
+  for (const sequence of [2, 3, 4, 5, 6]) equal(await sendRaw(topic, sequence), before?.[sequence]?.offset)
   equal(await sendRaw(topic, 8), 'OUT_OF_ORDER_SEQUENCE_NUMBER')
   deepEqual(await rawRecords(topic), before)
+}
+
+/** Stores the raw producer's next batches. */
+async function sendNext(topic: string, ...sequences: number[]): Promise<void> {
+  for (const sequence of sequences) equal(typeof (await sendRaw(topic, sequence)), 'number')
+}
+
+/** Every offset holds a producer's record, so the log has neither an empty batch nor a marker. */
+async function assertPlain(topic: string): Promise<void> {
+  for (const records of await readNumbered(site.here, topic))
+    equal(
+      records.find(({ offset }, index) => offset !== index),
+      undefined,
+      `${topic} has an offset gap`,
+    )
+}
+
+/** Waits until the partitions from `first` on have only the Kafka brokers as replicas. */
+const onBrokers = (topic: string, first = 0) =>
+  eventually(async () => {
+    for (const { replicas } of (await site.here.describe(topic)).partitions.slice(first))
+      deepEqual(replicas.toSorted(), [1, 2, 3])
+  })
+
+/** The node that leads the raw producer's partition. */
+async function leadingNode(topic: string) {
+  const id = (await site.here.describe(topic)).partitions[0]?.leader ?? -1
+  const node = site.nodes[id - 1001]
+  ok(node, `broker ${id} leads ${topic}`)
+  return { id, node }
 }
 
 proof('a mirror rejects producers until its link forwards, and then has no fence ACL', async () => {
@@ -152,9 +187,8 @@ proof('every client writes through the mirrors, beside a producer at the source'
     read: topic => readNumbered(here, topic),
   })
   await load.progress()
-  for (const topic of LOADED)
-    for (let sequence = 0; sequence < 7; sequence++) equal(await sendRaw(topic, sequence), 'NONE')
-  const { first } = await there.produce(MIGRATED, ONE_RECORD)
+  for (const topic of [...LOADED, ABANDONED]) await sendNext(topic, 0, 1, 2, 3, 4, 5, 6)
+  const { first } = await there.produce(MIGRATED, DIRECT_RECORD)
   await load.check()
   const mirrored = await readNumbered(here, MIGRATED)
   equal(mirrored[0]?.find(({ offset }) => offset === first[0])?.name, 'single')
@@ -195,7 +229,7 @@ proof("the producers continue when the source's leaders change", async () => {
 
 proof('a cutover that is rolled back resumes forwarding', async () => {
   // Only a recent direct write keeps the cutover in its quiet period, with the forwarded requests held.
-  await site.there.produce(MIGRATED, ONE_RECORD)
+  await site.there.produce(MIGRATED, DIRECT_RECORD)
   await load.progress()
   await beginCutover({ quiet_period_ms: 60_000 })
   await cutoverIn('DRAINING')
@@ -212,7 +246,20 @@ proof('the producers run through a cutover, and the topic gets its configs back'
   await assertRetriesAreRecognized(MIGRATED)
   const { 'compression.type': compression, 'max.message.bytes': limit } = await configsAtBroker(MIGRATED)
   deepEqual([compression, limit], ['producer', siteDefaults['message.max.bytes']])
-  for (const { replicas } of (await site.here.describe(MIGRATED)).partitions) deepEqual(replicas.toSorted(), [1, 2, 3])
+  await onBrokers(MIGRATED, 1)
+})
+
+proof('the nodes lead a partition until its last producer can no longer retry, also if the leader dies', async () => {
+  match(JSON.stringify(await site.link.describe(MIGRATED)), /Lockstep nodes lead 'migrated' for up to 300 s/)
+  const { node } = await leadingNode(MIGRATED)
+  await node.kill()
+  await assertRetriesAreRecognized(MIGRATED)
+  await node.start()
+  await sendNext(MIGRATED, 7, 8, 9, 10, 11)
+  await onBrokers(MIGRATED)
+  await load.check()
+  await assertPlain(MIGRATED)
+  await inSync(site.here, 5, [FAILED_OVER, GUARDED, ABANDONED])
 })
 
 proof('the producers run through the loss of the source, and a failover loses nothing with acks=all', async () => {
@@ -222,6 +269,20 @@ proof('the producers run through the loss of the source, and a failover loses no
   await site.link.failOver([FAILED_OVER])
   await load.check({ mayLoseAcksOne: true })
   await assertRetriesAreRecognized(FAILED_OVER)
+  await assertPlain(FAILED_OVER)
+})
+
+proof('a transaction commits in the retry window, and the operator can end the window', async () => {
+  const { here, link } = site
+  await here.produce(FAILED_OVER, { ...ONE_RECORD, transaction: { id: 'in-window', end: 'commit' } })
+  await leadingNode(FAILED_OVER)
+  await link.alter({ [WINDOW_KEY]: '0' })
+  await onBrokers(FAILED_OVER)
+  await link.alter({ [WINDOW_KEY]: '300000' })
+  // The broker has no state for this producer.
+  await sendNext(FAILED_OVER, 7, 8, 9, 10, 11)
+  await load.check()
+  ok((await readNumbered(here, FAILED_OVER))[0]?.some(({ name }) => name === 'single'))
 })
 
 proof('the promoted topics are compacted, and the producers continue while the brokers restart', async () => {
@@ -252,11 +313,19 @@ proof('the promoted topics are compacted, and the producers continue while the b
   for (const topic of LOADED) {
     const before = await rawRecords(topic)
     // Kafka's snapshots keep only a producer's last batch.
-    equal(await sendRaw(topic, 6), 'NONE')
+    equal(await sendRaw(topic, 11), before?.at(-1)?.offset)
     deepEqual(await rawRecords(topic), before)
-    equal(await sendRaw(topic, 7), 'NONE')
-    equal((await rawRecords(topic))?.at(-1)?.number, 7)
+    await sendNext(topic, 12)
+    equal((await rawRecords(topic))?.at(-1)?.number, 12)
   }
+})
+
+proof('a drain in the retry window leaves the partition on the other node', async () => {
+  await site.link.failOver([ABANDONED])
+  const { id, node } = await leadingNode(ABANDONED)
+  await node.rest.call('POST', `/nodes/${id}:drain`)
+  await eventually(async () => ok(!(await site.here.describe(ABANDONED)).partitions[0]?.replicas.includes(id)))
+  await assertRetriesAreRecognized(ABANDONED)
 })
 
 proof('with both nodes dead, a Kafka leader stores no record of any size, until the kill switch', async () => {
@@ -279,9 +348,12 @@ proof('with both nodes dead, a Kafka leader stores no record of any size, until 
   const file = join(nodes[0].dataDirectory, 'admin.properties')
   await writeProperties(file, javaProperties(authOf('admin')))
   const flags = ['--bootstrap-server', cluster.bootstrap, '--command-config', file, '--force']
-  const { stdout, stderr } = await (await installedPackage()).run('lockstep', ['kill-switch', GUARDED, ...flags])
+  const { stdout, stderr } = await (await installedPackage()).run('lockstep', ['kill-switch', '--all', ...flags])
   match(stdout + stderr, /is now writable/)
   equal((await configsAtBroker(GUARDED))['compression.type'], 'producer')
   await here.produce(GUARDED, ONE_RECORD)
   match(await aclsOn(GUARDED), /DENY/, "the operator's DENY stays")
+  await onBrokers(ABANDONED)
+  await sendNext(ABANDONED, 7)
+  await assertPlain(ABANDONED)
 })

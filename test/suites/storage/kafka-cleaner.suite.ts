@@ -7,10 +7,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { fillGaps } from '../../../src/link/mirror/gaps/fill-gaps.ts'
-import { adoptionBatches } from '../../../src/log/adopt-producers.ts'
 import { cleanBatch } from '../../../src/log/cleaner/clean-batch.ts'
-import { ProducerState } from '../../../src/log/producer-state.ts'
-import { BatchCursor } from '../../../src/protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
 import { type BatchInput, buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
@@ -69,15 +66,11 @@ function repaired(from: number, batches: readonly Buffer[], lost: { abort?: true
   return fillGaps(Buffer.concat(batches), from, { aborts, keys, timestamp })
 }
 
-/** A batch of the source's producer, one of a forwarded producer with the same local id, and their handover. */
-function adopted(): Buffer[] {
+/** A batch of the source's producer, one of a forwarded producer with the same local id, and that id's reset. */
+function forwarded(): Buffer[] {
   const producerId = forwardedProducerId('a mirror topic id', producer.producerId)
   ok(producerId)
-  const forwarded = data(1, 'a', { producerId, producerEpoch: 0, baseSequence: 8 })
-  const [state, cursor] = [new ProducerState(), new BatchCursor()]
-  cursor.moveTo(forwarded, 0)
-  state.apply(cursor)
-  return [data(0, 'a', producer), forwarded, reset(2), adoptionBatches([...state.entries()], { ...place, offset: 3 })]
+  return [data(0, 'a', producer), data(1, 'a', { producerId, producerEpoch: 0, baseSequence: 8 }), reset(2)]
 }
 
 const CENTURY_AGO = timestamp - 100n * 365n * 24n * 3_600_000n
@@ -88,7 +81,7 @@ const LOGS: Record<string, readonly [batches: readonly Buffer[], values: readonl
   'abort-and-reset': [[data(0, 'a'), data(1, 'a', transaction), marker('abort', 2), reset(3)], ['a@0']],
   'commit-and-reset': [[data(0, 'a'), data(1, 'a', transaction), marker('commit', 2), reset(3)], ['a@1']],
   'reset-past-horizon': [[data(0, 'a', producer), reset(1, CENTURY_AGO)], ['a@0']],
-  adopted: [adopted(), ['a@1']],
+  forwarded: [forwarded(), ['a@1']],
   'repair-marker': [[data(0, 'a', transaction), repaired(1, [data(3, 'b')], { abort: true })], ['b@3']],
   'repair-in-empty-marker': [
     [data(0, 'a', transaction), repaired(1, [cleaned(cleaned(marker('abort', 1), 0)), data(2, 'b')], { abort: true })],
@@ -216,14 +209,13 @@ for (const version of ['4.4.0', '3.9.2'] as const)
       }
     })
 
-    test('after compaction and restarts, an adopted producer continues, and its retry is not stored', async () => {
+    test('after compaction and restarts, a forwarded producer continues under its own id', async () => {
       const send = (value: string, baseSequence: number) =>
-        write('adopted', value, Buffer.from(value), { ...producer, producerEpoch: 0, baseSequence })
-      await eventually(() => roll('adopted'))
-      await send('retry', 8)
-      await rejects(send('skipped', 10), { actual: 45 })
+        write('forwarded', value, Buffer.from(value), { ...producer, producerEpoch: 0, baseSequence })
+      await eventually(() => roll('forwarded'))
       await send('next', 9)
-      const values = (await side.consume('adopted', { content: true }))[0]?.records.filter(row => row[6] !== 'filler')
+      await rejects(send('skipped', 11), { actual: 45 })
+      const values = (await side.consume('forwarded', { content: true }))[0]?.records.filter(row => row[6] !== 'filler')
       deepStrictEqual(
         values?.map(row => row[7]),
         ['a@1', 'next'],

@@ -28,9 +28,8 @@ export function missingRecords(
   const numbers = new Set(partition.filter(({ name }) => name === spec.name).map(({ number }) => number))
   return acknowledged.filter(({ number, offset }) => {
     const stored = byOffset.get(offset)
-    // A retry across the handover is acknowledged with the offset of the empty batch that stands for its records.
-    if (!stored) return !(spec.idempotent && numbers.has(number))
-    return stored.name !== spec.name || stored.number !== number
+    if (offset < 0) return !(spec.idempotent && numbers.has(number))
+    return stored?.name !== spec.name || stored.number !== number
   })
 }
 

@@ -64,7 +64,9 @@ export class MirrorMover {
           'Run the command against the link coordinator, or stop that node and try again',
       })
     const { image } = this.#options.controller
-    const topics = [...image.topics.values()].filter(topic => ['mirror', 'own'].includes(this.#options.ownerOf(topic)))
+    const topics = [...image.topics.values()].filter(topic =>
+      ['mirror', 'promoted', 'own'].includes(this.#options.ownerOf(topic)),
+    )
     const plan = planDrain(image, { node, topics })
     if (plan.problem === undefined && !dryRun) await this.#setDraining(node, true)
     return await this.#carryOut(plan, dryRun)

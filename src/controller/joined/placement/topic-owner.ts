@@ -9,8 +9,11 @@ import {
 } from '../../../metadata/metadata-image.ts'
 import { OWN_TOPICS } from '../../../metadata/placement/own-topics.ts'
 
-/** `unknown`: not known yet, so nothing is done with it. */
-export type TopicOwner = 'mirror' | 'own' | 'foreign' | 'unknown'
+/**
+ * `unknown`: not known yet, so nothing is done with it. `promoted`: a former mirror in its retry window, which the link
+ * coordinator moves to the Kafka brokers.
+ */
+export type TopicOwner = 'mirror' | 'promoted' | 'own' | 'foreign' | 'unknown'
 
 export interface TopicOwnersOptions {
   readonly image: () => MetadataImage
@@ -24,6 +27,7 @@ export interface TopicOwnersOptions {
   ) => { readonly kind: 'writable' | 'unknown' | 'mirror'; readonly isStaged?: true }
   /** Why `statusOf` may not know the latest mirrors, if it may not. */
   readonly outdatedState: () => string | undefined
+  readonly isInRetryWindow?: (topicId: Uuid) => boolean
   readonly clock: Clock
 }
 
@@ -45,6 +49,7 @@ export function topicOwners(options: TopicOwnersOptions): (topic: TopicImage) =>
       sparedUntilMs.delete(topic.id)
       return kind === 'writable' ? 'unknown' : kind
     }
+    if (options.isInRetryWindow?.(topic.id)) return 'promoted'
     const configs = configOverrides(image(), { type: ConfigResourceType.TOPIC, name: topic.name })
     if (configs.get(FENCE[0]) !== FENCE[1]) {
       sparedUntilMs.delete(topic.id)

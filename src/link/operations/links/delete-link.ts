@@ -18,6 +18,7 @@ import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
 import { assertStoppable, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
+import { deletionWarnings, endRetryWindows, isInRetryWindow } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
@@ -49,7 +50,12 @@ export async function deleteLink(
   if (stranded.length > 0)
     warnings.push(`Records of ${listed(stranded)} are stranded at the source. Without the link, nothing reports them.`)
   if (!keepsRetention(context, link, {})) warnings.push(...(await retentionWarnings(context, link, open)))
-  if (options.validateOnly) return { failedOver: open, warnings }
+  if (options.validateOnly) {
+    const retried = context.desired
+      .mirrorsOf(link.linkId)
+      .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
+    return { failedOver: open, warnings: [...warnings, ...deletionWarnings(retried.map(of => of.mirrorTopic))] }
+  }
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
     await recordIntent(context, link)
@@ -57,7 +63,7 @@ export async function deleteLink(
   const schemas = context.runtime(link.linkId)?.schemas
   const mayLeaveLocks = options.force || link.deletingSinceMs !== undefined
   try {
-    await finishLinkDeletion(context, link.linkId, { mayLeaveLocks })
+    warnings.push(...(await finishLinkDeletion(context, link.linkId, { mayLeaveLocks })))
   } catch (error) {
     schemas?.keep()
     throw error
@@ -107,12 +113,15 @@ async function retentionWarnings(context: Context, link: LinkRecord, topics: rea
   ]
 }
 
-/** Runs the steps after the durable intent. The reconciler repeats them after a crash until the link is deleted. */
+/**
+ * Runs the steps after the durable intent, and resolves to warnings. The reconciler repeats them after a crash until
+ * the link is deleted.
+ */
 export async function finishLinkDeletion(
   context: Context,
   linkId: LinkRecord['linkId'],
   { mayLeaveLocks = true } = {},
-): Promise<void> {
+): Promise<string[]> {
   await context.journal.certain()
   for (const creation of context.desired
     .creations()
@@ -122,6 +131,7 @@ export async function finishLinkDeletion(
   const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
   const phases = new Phases(context.clock)
   await mapAll(running, ({ mirrorTopic }) => ensureStopped(context, { linkId, mirrorTopic }, phases))
+  const warnings = await endRetryWindows(context, linkId)
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
     if (!link) return
@@ -133,6 +143,7 @@ export async function finishLinkDeletion(
     await context.linkChanges.remove(linkId, () => deletionRecords(context, link))
     context.logger.info('link deleted', { link: link.name })
   })
+  return warnings
 }
 
 /** Also succeeds if another request has stopped the mirror, or its topic was deleted. */

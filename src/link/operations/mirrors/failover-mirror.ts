@@ -10,7 +10,7 @@ import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { MirrorLogConflict } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
-import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
+import { forwardingKeyOf, type MirrorRecord, type StopPointRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../state/transition.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
@@ -171,6 +171,7 @@ async function previewLogs(context: Context, record: MirrorRecord): Promise<Acti
     const { logs, warnings } = await context.destination.handOver.previewLogs(
       record.topicId,
       ownPartitions(context, record),
+      forwardingKeyOf(record),
     )
     const points = await stopPointsOf(context, record, logs)
     const endOffsets: number[] = []

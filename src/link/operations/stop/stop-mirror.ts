@@ -12,6 +12,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import {
   disturbedPartitions,
+  forwardingKeyOf,
   type HandOverRecord,
   type MirrorRecord,
   type StopPointRecord,
@@ -19,6 +20,7 @@ import {
 import { hasSyncedAllow } from '../../tasks/acls/fence-acls.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
+import { partitionsToKeep, retryWindowNotice } from './retry-window.ts'
 import { protectRetention, retentionAtRisk } from './stop-retention.ts'
 
 export type StopContext = Pick<
@@ -56,22 +58,30 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   // The nodes may no longer have the logs after the release.
   const retention = await retentionAtRisk(context, context.changes.current(id))
 
+  const keptPartitions = await partitionsToKeep(context, context.changes.current(id))
+
   await phase.begin('release')
   const { trueConfigs: configs, stopping, stopPoints, reversal } = context.changes.current(id)
   const action = stopping?.action ?? 'failover'
   const { plan, endOffsets } = handOver
   const withOpenTransactions = new Set(stopPoints.flatMap(point => (point.openTransactions > 0 ? point.partition : [])))
   const keepsAllow = hasSyncedAllow(context.desired, id.mirrorTopic)
-  const request = { topicId, action, plan, endOffsets, configs, withOpenTransactions, keepsAllow }
+  const request = { topicId, action, plan, endOffsets, configs, withOpenTransactions, keepsAllow, keptPartitions }
   const noticed = await context.admin().handOver.complete(request)
 
   await phase.begin('record STOPPED')
-  const warnings = [...new Set([...handOver.warnings, ...noticed])]
+  const retryWindow = keptPartitions.size > 0 ? { plan, sinceMs: context.clock.nowMs() } : undefined
+  const notices = retryWindow ? [retryWindowNotice(context, context.changes.current(id))] : []
+  const warnings = [...new Set([...handOver.warnings, ...noticed, ...notices])]
   const suffix = warnings.length === 0 ? '' : `; ${warnings.join('; ')}`
-  const record = await context.changes.transition(id, {
-    event: action === 'promote' ? 'caughtUp' : 'failover',
-    reason: `stopped by ${reversal && action === 'promote' ? 'reverse' : action}${overlaps(stopPoints)}${suffix}`,
-  })
+  const record = await context.changes.transition(
+    id,
+    {
+      event: action === 'promote' ? 'caughtUp' : 'failover',
+      reason: `stopped by ${reversal && action === 'promote' ? 'reverse' : action}${overlaps(stopPoints)}${suffix}`,
+    },
+    stopped => (retryWindow ? { ...stopped, retryWindow } : stopped),
+  )
   if (!record) throw new TypeError('a stop leads to STOPPED')
   context.logger.info('mirror topic stopped', { topic: id.mirrorTopic, stopPoints: record.stopPoints.length })
   return { record, endOffsets, warnings, ...retention }
@@ -95,6 +105,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
     topic,
     topicId,
     action: record.stopping?.action,
+    forwardingKey: forwardingKeyOf(record),
     startOffsets,
     partitions,
     recordStopPoints: logs => phase.begin('record stop points').then(() => recordStopPoints(context, id, logs)),

@@ -88,6 +88,8 @@ const table = message({
     fence: string({ tag: 0 }),
     operatorAcls: list(string, { tag: 1 }),
     promoteHolds: array(struct({ isHeld: bool(), sinceMs: float64() }), { tag: 2 }),
+    retryWindows: array(struct({ plan: string(), sinceMs: float64() }), { tag: 3 }),
+    convertedMs: list(int64, { tag: 4 }),
   },
 })
 
@@ -131,6 +133,8 @@ export function encodeMirrorRecord(record: MirrorRecord): Buffer {
       fence: record.fence ?? '',
       operatorAcls: [...(record.operatorAcls ?? [])],
       promoteHolds: record.promoteHold ? [record.promoteHold] : [],
+      retryWindows: record.retryWindow ? [record.retryWindow] : [],
+      convertedMs: record.convertedMs === undefined ? [] : [BigInt(record.convertedMs)],
     },
     mirrorRecordVersion,
   )
@@ -183,6 +187,8 @@ export function decodeMirrorRecord(
     ...fence(value),
     ...operatorAcls(value),
     ...(value.promoteHolds[0] && { promoteHold: value.promoteHolds[0] }),
+    ...(value.retryWindows[0] && { retryWindow: value.retryWindows[0] }),
+    ...(value.convertedMs.length > 0 && { convertedMs: Number(value.convertedMs[0]) }),
   }
 }
 

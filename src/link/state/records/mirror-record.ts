@@ -183,8 +183,22 @@ export interface MirrorRecord {
   readonly operatorAcls?: readonly FenceAcl[]
   /** Whether a pending promote holds forwarded requests. Absent until it first releases them, which means held. */
   readonly promoteHold?: { readonly isHeld: boolean; readonly sinceMs: number }
+  /**
+   * Present while nodes lead partitions of the stopped topic, to recognize the retries of its forwarded producers.
+   * `plan` is that of the handover.
+   */
+  readonly retryWindow?: { readonly plan: string; readonly sinceMs: number }
+  /** When a reverse or a restore last made the writable topic a mirror. Absent if that was before release 0.4.0. */
+  readonly convertedMs?: number
   readonly history: readonly StateChange[]
 }
+
+/**
+ * The mirror's part of its forwarded producer ids. It changes whenever the topic becomes a mirror again. The source may
+ * still know a producer's earlier forwarded id, without the sequence numbers that the producer has used here since.
+ */
+export const forwardingKeyOf = ({ topicId, convertedMs }: Pick<MirrorRecord, 'topicId' | 'convertedMs'>): string =>
+  convertedMs === undefined ? topicId : `${topicId}/${convertedMs}`
 
 /** No topic name contains a colon. */
 export const UNIT_ID_PREFIX = 'unit:'
