@@ -9,6 +9,7 @@ export interface BatchPlace {
   readonly baseOffset: number
   readonly lastOffset: number
   readonly crc: number
+  readonly maxTimestamp: bigint
 }
 
 /** The newest batch, undefined if the log holds none. */
@@ -19,7 +20,8 @@ export async function lastBatch(contents: LogContents): Promise<BatchPlace | und
     let found: BatchPlace | undefined
     await scanBatches(segment.file, { from, to: segment.sizeBytes, need: 'headers' }, cursor => {
       const { baseOffset, lastOffset, buffer, position } = cursor
-      found = { baseOffset, lastOffset, crc: buffer.readUInt32BE(position + at.crc) }
+      const maxTimestamp = buffer.readBigInt64BE(position + at.maxTimestamp)
+      found = { baseOffset, lastOffset, crc: buffer.readUInt32BE(position + at.crc), maxTimestamp }
       return 'continue'
     })
     return found

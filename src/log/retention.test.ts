@@ -40,6 +40,19 @@ test('segments whose newest record is too old go', async () => {
   strictEqual(log.sizeBytes, 6 * batch(0).length)
 })
 
+test('records without timestamps are kept for the retention after their append, however old their segment is', async () => {
+  const { log, clock } = await tenBatches({ retentionMs: 6500 })
+  const startAfter = async (ms: number) => {
+    await clock.advance(ms)
+    await log.applyRetention(log.logEndOffset, { nowMs: clock.nowMs() })
+    return log.logStartOffset
+  }
+  strictEqual(await startAfter(60_000), 10)
+  await clock.advance(60_000)
+  for (let i = 0; i < 3; i++) await log.appendAsLeader(batch(-1), { leaderEpoch: 0 })
+  deepStrictEqual([await startAfter(0), await startAfter(6500), await startAfter(1)], [10, 10, 13])
+})
+
 test('what is above the high watermark stays', async () => {
   const { log, clock } = await tenBatches({ retentionMs: 1 })
   await log.applyRetention(5, { nowMs: clock.nowMs() })

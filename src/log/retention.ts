@@ -68,9 +68,11 @@ async function tooOld(
   { retentionMs, nowMs }: { readonly retentionMs: number; readonly nowMs: number | undefined },
 ): Promise<number> {
   if (retentionMs < 0 || nowMs === undefined) return 0
+  // Records without timestamps are as old as the last write to their segment, which can be long after its creation.
+  const writtenByMs = candidates.map(segment => segment.writtenByMs(nowMs))
   for (const [index, segment] of candidates.entries()) {
     const { timestamp } = await segment.largestTimestamp()
-    const ageMs = nowMs - (timestamp < 0n ? segment.createdMs : Number(timestamp))
+    const ageMs = nowMs - (timestamp < 0n ? (writtenByMs[index] ?? nowMs) : Number(timestamp))
     if (ageMs <= retentionMs) return index
   }
   return candidates.length

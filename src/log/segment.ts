@@ -43,6 +43,8 @@ export class Segment {
   #unindexedBytes = 0
   /** `segment.ms` counts from the first batch's timestamp; undefined while there is none. */
   #firstTimestampMs: number | undefined
+  /** The size that `writtenByMs` last saw, and since when. */
+  #seen: { readonly sizeBytes: number; readonly sinceMs: number }
   /** A failed write may have left bytes behind the end. */
   #torn = false
 
@@ -56,6 +58,7 @@ export class Segment {
     this.indexes = parts.indexes
     this.#sizeBytes = parts.sizeBytes
     this.createdMs = parts.nowMs
+    this.#seen = { sizeBytes: parts.sizeBytes, sinceMs: parts.nowMs }
     this.#largest = new LargestTimestamp(place.baseOffset)
     this.#jitter = crc32c(Buffer.from(logPath(place))) / 2 ** 32
   }
@@ -127,6 +130,12 @@ export class Segment {
     const indexed = await this.indexes.times.last()
     const noted = this.#largest.value
     return noted.timestamp > indexed.timestamp ? noted : indexed
+  }
+
+  /** A time at or after the last write. It is exact to the interval between calls. */
+  writtenByMs(nowMs: number): number {
+    if (this.#seen.sizeBytes !== this.#sizeBytes) this.#seen = { sizeBytes: this.#sizeBytes, sinceMs: nowMs }
+    return this.#seen.sinceMs
   }
 
   /** Timestamp of the first batch in ms, undefined if there is none. */

@@ -207,6 +207,21 @@ test('a producer is reset once, and is then accepted with a lower epoch', async 
   await bench.close()
 })
 
+for (const timestamp of [5000n, -1n])
+  test(`the markers of a stop change no search by time (timestamp ${timestamp})`, async () => {
+    const { bench, partition, mirror, append } = await openMirror()
+    const records = [{ timestamp, key: null, value: Buffer.from('v') }]
+    await append(batchAt(0, { records, producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true }))
+    const { log } = partition
+    const searches = () => Promise.all([log.maxTimestamp(), log.offsetForTimestamp(0n), log.offsetForTimestamp(5001n)])
+    const before = await searches()
+    await mirror.abortOpenTransactions()
+    await mirror.resetProducers([7n])
+    strictEqual(log.logEndOffset, 3)
+    deepStrictEqual(await searches(), before)
+    await bench.close()
+  })
+
 test('a consumer that waits gets mirrored batches at once', async () => {
   const { bench, partition, append } = await openMirror()
   const requested = {

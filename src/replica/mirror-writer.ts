@@ -153,7 +153,7 @@ export class MirrorWriter {
       const pending = new Set(producerIds)
       for (const producer of log.producers()) if (!hasProducerState(producer)) pending.delete(producer.producerId)
       for (const producerId of await this.#adoptedProducers()) pending.delete(producerId)
-      const timestamp = BigInt(this.#context.clock.nowMs())
+      const timestamp = await this.#markerTimestamp()
       const ids = [...pending]
       for (let from = 0; from < ids.length; from += MARKERS_PER_APPEND) {
         const endOffset = log.logEndOffset
@@ -192,6 +192,16 @@ export class MirrorWriter {
     return own
   }
 
+  /**
+   * A marker must not be newer than the mirrored records. Kafka would return it for the largest timestamp and for
+   * searches that find nothing at the source, and retention would keep its segment longer.
+   */
+  async #markerTimestamp(): Promise<bigint> {
+    const now = BigInt(this.#context.clock.nowMs())
+    const last = (await this.#partition.log.lastBatch())?.maxTimestamp ?? now
+    return last < now ? last : now
+  }
+
   async #appendAbort(transaction: OpenTransaction): Promise<void> {
     const { log, leaderEpoch } = this.#partition
     const endOffset = log.logEndOffset
@@ -202,7 +212,7 @@ export class MirrorWriter {
       // Kafka fences a marker whose coordinator epoch is below that of the producer's previous marker.
       coordinatorEpoch: Math.max(0, transaction.coordinatorEpoch),
       offset: endOffset,
-      timestamp: BigInt(this.#context.clock.nowMs()),
+      timestamp: await this.#markerTimestamp(),
       leaderEpoch,
     })
     await log.appendMirror(marker, { leaderEpoch, expectedEndOffset: endOffset })

@@ -1,5 +1,5 @@
 /** What others appended behind the mirrored records: markers that may go, records that may not. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
@@ -88,4 +88,12 @@ test('what another node mirrored between two lives of this node is no foreign ta
     { epoch: 3, offset: 2, marker: true },
   ])
   deepEqual(await foreignTail(log, new Set([0, 2])), { start: 2, markers: 1, firstRecord: undefined })
+})
+
+test('a tail that cannot be read to its end is not taken for markers only', async () => {
+  const marker = { epoch: 2, offset: 1, marker: true }
+  const log = logOf([{ epoch: 1, offset: 0 }, marker, { epoch: 2, offset: 2 }])
+  const read: TailedLog['read'] = async range =>
+    range.offset === 1 ? await logOf([marker]).read(range) : { kind: 'out-of-range' }
+  await rejects(foreignTail({ ...log, read }, new Set([1])), /offset 2/)
 })

@@ -38,7 +38,9 @@ export async function foreignTail(log: TailedLog, ledEpochs: ReadonlySet<number>
   let offset = start
   while (offset < log.logEndOffset) {
     const read = await log.read({ offset, maxBytes: READ_BYTES, maxOffset: log.logEndOffset, minOneBatch: true })
-    if (!('records' in read) || read.records.length === 0) break
+    // The unread rest could hold records, which a truncation of the markers would remove with them.
+    if (!('records' in read)) throw new Error(`the log changed while offset ${offset} was checked for foreign records`)
+    if (read.records.length === 0) break
     for (const header of batchesIn(read.records)) {
       // A batch that begins below `start` was mirrored.
       if (header.baseOffset >= start) {
