@@ -46,7 +46,7 @@ function fixture(options: { nodes: number[] }) {
     fence: {
       configsOf: (meant: ReadonlyMap<string, string>) => new Map([...meant, ['max.message.bytes', '78']]),
       guard: async (topic: string) => void guarded.push(topic),
-      unguard: async (topic: string) => void guarded.push(`not ${topic}`),
+      unguard: async (topic: string, kept: string[] = []) => void guarded.push(`not ${topic}`, ...kept),
     } as unknown as JoinedFence,
     barrier: { raiseAbove: unused, mayBeInUse: unused, settled: unused },
     reclaim: { reclaim: unused, beginEpoch: unused },
@@ -94,10 +94,10 @@ test('a mirror is placed on Lockstep nodes first, with as many Java replicas as 
 
 test('where there is no place for a mirror the reason is told, and nothing is created', async () => {
   const { destination, created, guarded } = fixture({ nodes: [] })
-  const response = await destination.createTopic(request, { validateOnly: false })
+  const response = await destination.createTopic({ ...request, operatorAcls: ['deny'] }, { validateOnly: false })
   ok(!response.ok)
   match(response.message, /No running Lockstep node/)
-  deepStrictEqual([created, guarded], [[], ['t', 'not t']])
+  deepStrictEqual([created, guarded], [[], ['t', 'not t', 'deny']])
 })
 
 test('the leaders of topics that are created together are spread over the nodes', async () => {

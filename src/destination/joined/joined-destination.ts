@@ -170,7 +170,7 @@ export class JoinedDestination extends ClusterDestination implements Destination
     if (options.validateOnly) return await super.createTopic(fenced, options)
     await fence.guard(request.name)
     const result = await super.createTopic(fenced, options)
-    if (!result.ok && result.reason !== 'unknown') await fence.unguard(request.name)
+    if (!result.ok && result.reason !== 'unknown') await fence.unguard(request.name, request.operatorAcls)
     return result
   }
 

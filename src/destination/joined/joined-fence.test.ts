@@ -119,6 +119,19 @@ test('a fence goes with its topic, and stays where there is a topic of the name'
   deepEqual(cluster.acls, [])
 })
 
+test("an operator's entry that equals the fence's outlasts a failed creation and the deletion of the topic", async () => {
+  for (const undo of ['unguard', 'forget'] as const) {
+    const { cluster, fence } = fixture({ security: { allowsIfNoAcl: true } })
+    await fence.guard('orders')
+    cluster.topics.delete('orders')
+    await fence[undo]('orders', ['allow'])
+    deepEqual(
+      cluster.acls.map(({ permissionType }) => permissionType),
+      [3],
+    )
+  }
+})
+
 test('whatever somebody changes of a fence is seen and restored', async () => {
   const { cluster, fence } = fixture({ security: { allowsIfNoAcl: false } })
   await fence.restore(orders)

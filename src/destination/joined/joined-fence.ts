@@ -99,8 +99,8 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   }
 
   /** Undoes `guard` after the topic's creation has failed. */
-  async unguard(topic: string): Promise<void> {
-    await this.#deleteAcls(topic)
+  async unguard(topic: string, keptAcls?: readonly FenceAcl[]): Promise<void> {
+    await this.#deleteAcls(topic, keptAcls)
   }
 
   async restore(topicId: Uuid): Promise<readonly string[]> {
@@ -163,8 +163,8 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     return this.#takeover.deposeOtherNodes(topicId)
   }
 
-  async forget(topic: string): Promise<void> {
-    if (!this.#options.controller.image.topicIds.has(topic)) await this.#deleteAcls(topic)
+  async forget(topic: string, keptAcls?: readonly FenceAcl[]): Promise<void> {
+    if (!this.#options.controller.image.topicIds.has(topic)) await this.#deleteAcls(topic, keptAcls)
   }
 
   onDisturbed(listener: Listener): () => void {

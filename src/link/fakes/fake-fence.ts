@@ -119,7 +119,9 @@ export class FakeFence {
           else this.forwarding.delete(topicId)
         }),
       obsoleteAllows: () => this.obsoleteAllows,
-      forget: async () => {},
+      forget: async (topic, keptAcls = []) => {
+        this.acls.set(topic, this.acls.get(topic)?.filter(acl => keptAcls.includes(acl)) ?? [])
+      },
       stage: topicId =>
         process.effect('stage', () => {
           this.taken.add(topicId)

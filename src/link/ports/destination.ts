@@ -7,7 +7,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'
-import type { ExternalFence, FenceAdmin, Takeover } from './fence-ports.ts'
+import type { ExternalFence, FenceAcl, FenceAdmin, Takeover } from './fence-ports.ts'
 import type { DestinationGroups, GroupCommit, GroupOffset } from './group-ports.ts'
 import type { HandOver, HandOverPreviews } from './hand-over.ts'
 import type { NodeLog, ReadableLog } from './logs.ts'
@@ -85,7 +85,14 @@ export interface Destination {
 /** The changes by which a deposed link coordinator could interfere with its successor. */
 export interface DestinationAdmin {
   createTopic(
-    request: { name: string; partitions: number; replicationFactor: number; configs: ReadonlyMap<string, string> },
+    request: {
+      name: string
+      partitions: number
+      replicationFactor: number
+      configs: ReadonlyMap<string, string>
+      /** The operator's entries that equal the fence's. They stay if the creation fails. */
+      operatorAcls?: readonly FenceAcl[]
+    },
     options: { validateOnly: boolean },
   ): Promise<CreateTopicResult>
   /** Grows the topic to `count` partitions, and resolves when it has them. Idempotent. */

@@ -60,8 +60,8 @@ export interface FenceAdmin {
   follow?(topicId: Uuid, intended: ReadonlyMap<string, string>): Promise<void>
   /** Replaces the topic's fence, which stays effective throughout. Any process may repeat the call. */
   change?(request: FenceChange): Promise<void>
-  /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. */
-  forget(topic: string): Promise<void>
+  /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. It leaves `keptAcls`. */
+  forget(topic: string, keptAcls?: readonly FenceAcl[]): Promise<void>
 }
 
 /** Turns a topic that has records into a mirror. Any process may repeat a call, which rejects with its blocker. */

@@ -29,7 +29,7 @@ export interface HandOverCompletion {
   readonly withOpenTransactions?: ReadonlySet<number>
   /** The overrides that replace those of the fence. The fence's other overrides are removed. */
   readonly configs: ReadonlyMap<string, string>
-  /** The fence's ALLOW is also a synced ACL. Deleting it would lock out the clients that it admits at the source. */
+  /** The fence's ALLOW is also a synced ACL or the operator's. Deleting it would lock out the clients that it admits. */
   readonly keepsAllow?: boolean
   /** Partitions that become writable, but stay on the nodes until `LeadershipTransfer.unstage`. */
   readonly keptPartitions?: ReadonlySet<number>

@@ -88,6 +88,23 @@ test("an operator's DENY outlasts the fence's equal entry, until the operator de
   await fixture.engine.stop()
 })
 
+test("an operator's ALLOW from before the mirror outlasts a failover, and the deletion of the topic", async () => {
+  const stopped = await mirrored({}, undefined, ['allow'])
+  await stopped.fixture.engine.alterMirrors('west', 'failover', {
+    selection: { names: ['orders'] },
+    validateOnly: false,
+  })
+  equal(stopped.fixture.cluster.fence.keptAllows.size, 1)
+  await stopped.fixture.engine.stop()
+
+  const { fixture } = await mirrored({}, undefined, ['allow'])
+  fixture.cluster.fence.acls.set('orders', ['allow', 'deny'])
+  fixture.cluster.deleteTopic('orders')
+  await fixture.settle()
+  deepEqual(fixture.cluster.fence.acls.get('orders'), ['allow'])
+  await fixture.engine.stop()
+})
+
 test('a change that fails is retried with a backoff, and no rates invite producers meanwhile', async () => {
   const { fixture, forward } = await mirrored({})
   const rateAfter = async (ms: number) => {

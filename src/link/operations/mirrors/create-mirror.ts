@@ -110,7 +110,8 @@ export async function finishMirrorCreation(
   }
   // An earlier attempt may have created the fence's ACLs.
   const operatorAcls = mayBeOurs ? [] : operatorAclsOf(context.desired, context.destination.fence, creation.mirrorTopic)
-  await bind(context, await createTopic(context, creation, mayBeOurs), { ...creation, operatorAcls })
+  const topic = await createTopic(context, creation, { mayBeOurs, operatorAcls })
+  await bind(context, topic, { ...creation, operatorAcls })
 }
 
 const topicRequest = (creation: MirrorCreationRecord) => ({
@@ -140,12 +141,12 @@ async function recordIntent(context: CreationContext, creation: MirrorCreationRe
 async function createTopic(
   context: CreationContext,
   creation: MirrorCreationRecord,
-  mayBeOurs: boolean,
+  { mayBeOurs, operatorAcls }: { readonly mayBeOurs: boolean; readonly operatorAcls: readonly FenceAcl[] },
 ): Promise<DestinationTopic> {
   const { destination, admin } = context
   const topic = creation.mirrorTopic
   const result = await admin()
-    .createTopic(topicRequest(creation), { validateOnly: false })
+    .createTopic({ ...topicRequest(creation), operatorAcls }, { validateOnly: false })
     .catch(async error => {
       if (!destination.topic(topic)) await withdraw(context, creation)
       throw error

@@ -10,13 +10,13 @@ type Context = Pick<
 
 export async function forgetDeletedTopics(context: Context): Promise<void> {
   const { desired, destination, changes, logger } = context
-  for (const { linkId, mirrorTopic, topicId, state, fence } of [...desired.mirrors()]) {
+  for (const { linkId, mirrorTopic, topicId, state, fence, operatorAcls } of [...desired.mirrors()]) {
     if (state === 'STOPPED' || destination.topicById(topicId) || desired.problemOf(linkId) !== undefined) continue
     await context.runtime(linkId)?.stopFetching(mirrorTopic)
     // A mirror of the same name may have been created meanwhile.
     if (desired.mirror(linkId, mirrorTopic)?.topicId !== topicId) continue
     // Remove the external fence before the record. A fence left by a crash would block a new topic of this name.
-    if (fence !== 'forwarding') await context.admin().fence?.forget(mirrorTopic)
+    if (fence !== 'forwarding') await context.admin().fence?.forget(mirrorTopic, operatorAcls)
     await changes.transition({ linkId, mirrorTopic, topicId }, { event: 'delete', reason: 'its topic was deleted' })
     logger.info('removed a mirror whose topic was deleted', { topic: mirrorTopic })
   }

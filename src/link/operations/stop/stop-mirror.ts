@@ -65,7 +65,8 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const action = stopping?.action ?? 'failover'
   const { plan, endOffsets } = handOver
   const withOpenTransactions = new Set(stopPoints.flatMap(point => (point.openTransactions > 0 ? point.partition : [])))
-  const keepsAllow = hasSyncedAllow(context.desired, id.mirrorTopic)
+  const isOperators = context.changes.current(id).operatorAcls?.includes('allow') === true
+  const keepsAllow = isOperators || hasSyncedAllow(context.desired, id.mirrorTopic)
   const request = { topicId, action, plan, endOffsets, configs, withOpenTransactions, keepsAllow, keptPartitions }
   const noticed = await context.admin().handOver.complete(request)
 
