@@ -85,11 +85,15 @@ async function prepare(cluster: ProducerHandOverOptions, request: HandOverReques
     if (log.ledBy === 'node') await beginLog(log, startOffsets[partition] ?? 0)
   })
   await makeDurable(logs, request)
-  await request.recordStopPoints(logs.map(opened => finalLog(cluster, opened)))
-
+  const record = () => request.recordStopPoints(logs.map(opened => finalLog(cluster, opened)))
   // Once the barrier is raised, the set of ids that can collide no longer grows.
-  await phase.begin('raise producer ids')
-  await phase.once(raiseProducerIds, { cluster, assertCoordinator }, logs)
+  const raise = async () => {
+    await phase.begin('raise producer ids')
+    await phase.once(raiseProducerIds, { cluster, assertCoordinator }, logs)
+  }
+  // The stop points list those ids. Among brokers, raising the barrier takes unused ids out of the set. A standalone
+  // node cannot tell the ids that it skipped from those that it issued.
+  for (const step of cluster.brokers ? [raise, record] : [record, raise]) await step()
   const unprotected = unprotectedProducers(cluster, logs)
 
   await phase.begin('abort open transactions')

@@ -37,7 +37,7 @@ import type { JoinedFence } from './joined-fence.ts'
 import { type JoinedReplication, joinedReplication } from './joined-replication.ts'
 import { joinedView } from './joined-view.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
-import { type NodeLogs, OtherNodeLog } from './other-node-log.ts'
+import { hasOlderReplica, type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
 import { previewWithResetMarkers } from './reset-marker-preview.ts'
 import type { TransactionAborts } from './transaction-aborts.ts'
@@ -90,6 +90,11 @@ export class JoinedDestination extends ClusterDestination implements Destination
         deposeOtherNodes: topicId => fence.deposeOtherNodes(topicId),
         producerIds: (topicId, partition) => this.#followerProducerIds(topicId, partition),
         takeOver: this.takeover.takeOver,
+        hasOlderReplica: topicId => {
+          const { controller, brokerId, nodeLogs } = options
+          const call: NodeLogs['call'] = (node, request) => nodeLogs.call(node, request)
+          return hasOlderReplica({ image: controller.image, brokerId, call }, topicId)
+        },
       },
     })
     const previewLogs = previewWithResetMarkers({

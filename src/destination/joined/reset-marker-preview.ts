@@ -10,7 +10,7 @@ export interface ResetMarkerPreviewOptions extends Pick<HandOverPreviews, 'previ
   readonly producersAtLeader: (topicId: Uuid, partition: number) => Promise<readonly ProducerState[]>
 }
 
-export const RESET_MARKER_WARNING: string =
+const RESET_MARKER_WARNING =
   'The topic gets reset markers, because a producer of this cluster may have the id of a source producer. ' +
   `${CONTROL_BATCH_READERS} ` +
   'Move such consumers to another client, make them skip messages whose key is four zero bytes, ' +
@@ -18,11 +18,11 @@ export const RESET_MARKER_WARNING: string =
 
 export function previewWithResetMarkers(options: ResetMarkerPreviewOptions): HandOverPreviews['previewLogs'] {
   const { previewLogs, barrier, producersAtLeader } = options
-  return async (topicId, partitions) => {
-    let preview = await previewLogs(topicId, partitions)
+  return async (topicId, ...rest) => {
+    let preview = await previewLogs(topicId, ...rest)
     const ids = preview.logs.flatMap(log => log.overlappingProducerIds)
     await barrier.settled(ids)
-    if (!ids.every(id => barrier.mayBeInUse(id))) preview = await previewLogs(topicId, partitions)
+    if (!ids.every(id => barrier.mayBeInUse(id))) preview = await previewLogs(topicId, ...rest)
     const marked = preview.logs.filter(log => log.overlappingProducerIds.length > 0)
     // Consumers of a topic with transactions receive markers at the source too. An unknown state counts as none.
     const states = await Promise.allSettled(marked.map(({ partition }) => producersAtLeader(topicId, partition)))

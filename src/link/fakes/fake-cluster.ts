@@ -233,7 +233,9 @@ export class FakeCluster {
       handOver: producerHandOver({
         openLog,
         mayUseProducerId: id =>
-          this.brokerProducerIdEnd > 0n ? id < this.brokerProducerIdEnd : id <= this.producerIdFloor,
+          this.brokerProducerIdEnd > 0n || this.fence.isExternal
+            ? id < this.brokerProducerIdEnd
+            : id <= this.producerIdFloor,
         raiseProducerIds: producerId =>
           process.effect('raise producer ids', () => {
             if (producerId > this.producerIdFloor) this.producerIdFloor = producerId

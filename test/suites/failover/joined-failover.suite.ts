@@ -16,10 +16,11 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../src/protocol/errors.ts'
+import { ListOffsetsApi } from '../../../src/protocol/messages/02-list-offsets.ts'
 import { InitProducerIdApi } from '../../../src/protocol/messages/22-init-producer-id.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
-import { siteTopicConfigs } from '../../support/kafka/cluster.ts'
+import { type KafkaCluster, siteTopicConfigs } from '../../support/kafka/cluster.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { topicConfigAt } from '../../support/scenarios/broker-view.ts'
@@ -146,6 +147,7 @@ async function dryRun(action: string, topic: string): Promise<{ ids: number[]; w
 test('ids that a broker has not issued yet get no marker, and no producer gets them', { skip }, async () => {
   const ids = await mirroredWithUnusedIds('unused')
   await link.failOver(['unused'])
+  doesNotMatch((await link.describe('unused')).reason ?? '', /same id/)
   await writable('unused')
   strictEqual(await highWatermark('unused'), ids.size)
   for (const [broker, id] of ids) ok((await issuedBy(broker)) > id)
@@ -159,6 +161,22 @@ test('the dry runs predict that unused ids get no marker', { skip }, async () =>
     doesNotMatch(warnings, /marker/)
   }
 })
+
+/** The offsets of the largest timestamp, and of the first record after it. */
+async function searches(cluster: KafkaCluster, name: string): Promise<bigint[]> {
+  const [{ leader = 1 } = {}] = cluster === fixture.cluster ? await mirrors.view(name) : []
+  return await withBroker(cluster.node(leader).address, async connection => {
+    const search = async (timestamp: bigint) => {
+      const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp }] }]
+      const { response } = await connection.send(ListOffsetsApi, { replicaId: -1, topics }, { version: 7 })
+      const found = response.topics[0]?.partitions[0]
+      strictEqual(found?.errorCode, 0)
+      return found
+    }
+    const largest = await eventually(() => search(-3n))
+    return [largest.offset, largest.timestamp, (await search(largest.timestamp + 1n)).offset]
+  })
+}
 
 test('a promote resets exactly the colliding ids, and verify ignores the markers', { skip }, async () => {
   await mirrored('promoted')
@@ -177,6 +195,7 @@ test('a promote resets exactly the colliding ids, and verify ignores the markers
       producers.ids.map(String),
     )
   }
+  deepStrictEqual(await searches(fixture.cluster, 'promoted'), await searches(fixture.source, 'promoted'))
   await producers.assertUnharmed('promoted')
   match(await cli('verify', 'promoted'), /equal/i)
 })

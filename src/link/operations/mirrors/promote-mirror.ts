@@ -15,6 +15,7 @@ import {
 } from '../../runtime/operation-context.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
+import { forwardingKeyOf } from '../../state/records/mirror-record.ts'
 import { transition } from '../../state/transition.ts'
 import { checkMirror, type MirrorCheck } from '../../tasks/promotion/mirror-check.ts'
 import { hasStopped, isPromoted } from '../../tasks/promotion/promotion-units.ts'
@@ -136,7 +137,7 @@ export async function previewPromote(
 /** Adds what the handover would leave in the logs. That blocks no promote, so a failed read is only a warning. */
 async function withHandOver({ destination }: Context, check: PromoteCheck): Promise<ActionResult> {
   const { logs, warnings } = await destination.handOver
-    .previewLogs(check.record.topicId, [...check.logs.keys()])
+    .previewLogs(check.record.topicId, [...check.logs.keys()], forwardingKeyOf(check.record))
     .catch(error => ({ logs: [], warnings: [`The markers of the handover are unknown: ${messageOf(error)}`] }))
   const handOverWarnings = [...new Set([...check.warnings, ...warnings])]
   const ids = new Set(logs.flatMap(log => log.overlappingProducerIds.slice(0, overlapsMax)))
