@@ -16,12 +16,19 @@ const defaults = new Map([
 ])
 
 /** The log has a record for each timestamp, and grows during the search. Resolves to the new log start offsets. */
-async function raisedTo(timestamps: readonly number[], configs: Record<string, string> | undefined): Promise<number[]> {
+async function raisedTo(
+  timestamps: readonly number[],
+  configs: Record<string, string> | undefined,
+  { findsNothing = false } = {},
+): Promise<number[]> {
   const raised: number[] = []
   const log: Pick<MirrorLog, 'state' | 'readBatches' | 'raiseLogStart'> = {
     state: () => stateOf(0, timestamps.length, 0),
     readBatches: async ({ offset }) =>
-      buildBatch({ records: [{ timestamp: BigInt(timestamps[offset] ?? 0), key: null, value: null }] }),
+      buildBatch({
+        baseOffset: offset,
+        records: [{ timestamp: BigInt(timestamps[offset] ?? 0), key: null, value: null }],
+      }),
     async raiseLogStart(offset) {
       raised.push(offset)
       return log.state()
@@ -38,7 +45,9 @@ async function raisedTo(timestamps: readonly number[], configs: Record<string, s
     client: {
       async listOffsets(_topic, partitions, { spec }) {
         const found = timestamps.findIndex(timestamp => typeof spec === 'object' && timestamp >= spec.timestampMs)
-        return new Map(partitions.map(partition => [partition, found < 0 ? timestamps.length + 3 : found]))
+        return new Map(
+          partitions.map(partition => [partition, found < 0 || findsNothing ? timestamps.length + 3 : found]),
+        )
       },
     },
     clock: new ManualClock(NOW_MS),
@@ -54,6 +63,13 @@ test('the owner deletes up to the first record within the intended or default re
 
 test('records that are appended during the search are kept', async () => {
   deepEqual(await raisedTo([1000, 2000], {}), [2])
+})
+
+// Kafka finds no offset if deleted fillers or markers in the first segment are newer than its records.
+test('a search without a result deletes only the records that were read and have expired', async () => {
+  deepEqual(await raisedTo([1000, 2000, 6000, 9000], {}, { findsNothing: true }), [2])
+  deepEqual(await raisedTo([6000, 9000], {}, { findsNothing: true }), [])
+  deepEqual(await raisedTo([1000, -1, 2000], {}, { findsNothing: true }), [1])
 })
 
 test('nothing is deleted with unlimited retention, compaction alone, unknown configs or no timestamps', async () => {

@@ -9,7 +9,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { retentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { Appender, DestinationAdapter, DestinationTopic } from '../../link/ports/index.ts'
+import type { Appender, DestinationAdapter, DestinationTopic, ReadableLog } from '../../link/ports/index.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 
 export interface OwnRetentionOptions {
@@ -26,6 +26,8 @@ export interface OwnRetentionOptions {
 
 const CHECK_INTERVAL_MS = 30_000
 const PARALLEL_MAX = 32
+const READ_BYTES = 1 << 20
+const READS_MAX = 256
 
 export const startOwnRetention = (options: OwnRetentionOptions): Timer =>
   repeat(options.clock, CHECK_INTERVAL_MS, () => applyOwnRetention(options))
@@ -54,13 +56,37 @@ async function deleteExpired(
   { topic, partition, oldestKeptMs }: { topic: DestinationTopic; partition: number; oldestKeptMs: number },
 ): Promise<void> {
   const log = await destination.appender.open(topic.topicId, partition)
-  // A search without a match returns a later log end, which can follow records that it has not seen.
   const { logStartOffset, logEndOffset } = log.state()
+  if (logStartOffset === logEndOffset) return
   const query = { spec: { timestampMs: BigInt(oldestKeptMs) }, isolation: 'read_uncommitted' } as const
-  const found = await client.listOffsets(topic.name, [partition], query)
-  const keptOffset = Math.min(found.get(partition) ?? logStartOffset, logEndOffset)
-  if (keptOffset <= logStartOffset) return
-  // The search also passes records without a timestamp, whose age is unknown.
-  const last = batchesIn(await log.readBatches({ offset: keptOffset - 1, maxBytes: 1 })).next().value
-  if (last && last.maxTimestamp >= 0n) await log.raiseLogStart(keptOffset)
+  const found = (await client.listOffsets(topic.name, [partition], query)).get(partition) ?? logEndOffset
+  // A match proves that the earlier records are older. The log end only means that Kafka found none in the one segment
+  // that it searched, which also happens if that segment holds newer records that were deleted.
+  const keptOffset =
+    found < logEndOffset ? await datedEnd(log, found) : await expiredEnd(log, { logEndOffset, oldestKeptMs })
+  if (keptOffset > logStartOffset) await log.raiseLogStart(keptOffset)
+}
+
+/** A search also passes records without a timestamp, whose age is unknown. Resolves to 0 if it has ended with those. */
+async function datedEnd(log: ReadableLog, found: number): Promise<number> {
+  if (found <= log.state().logStartOffset) return 0
+  const [last] = batchesIn(await log.readBatches({ offset: found - 1, maxBytes: 1 }))
+  return last && last.maxTimestamp >= 0n ? found : 0
+}
+
+/** The offset after the expired batches at the start of the log. The next check continues a long read. */
+async function expiredEnd(
+  log: ReadableLog,
+  { logEndOffset, oldestKeptMs }: { logEndOffset: number; oldestKeptMs: number },
+): Promise<number> {
+  let offset = log.state().logStartOffset
+  for (let reads = 0; reads < READS_MAX && offset < logEndOffset; reads++) {
+    const headers = [...batchesIn(await log.readBatches({ offset, maxBytes: READ_BYTES }))]
+    if (headers.length === 0) break
+    for (const { maxTimestamp, lastOffset } of headers) {
+      if (maxTimestamp < 0n || maxTimestamp >= oldestKeptMs) return offset
+      offset = lastOffset + 1
+    }
+  }
+  return offset
 }

@@ -3,9 +3,11 @@
 import { mapBounded } from '../../../core/bounded-work.ts'
 import type { ByteBudget } from '../../../core/byte-budget.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
+import { retentionLimits } from '../../../core/retention-limits.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
 import type { VerificationView, VerifyRequest } from '../../api/verification-api.ts'
+import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -174,6 +176,7 @@ export class Verification {
         return present?.topicId === record.topicId ? present : undefined
       },
       isCompacted,
+      ownRetention: this.#ownRetention(record),
       pace: this.#pace,
       signal,
     }
@@ -198,6 +201,16 @@ export class Verification {
     } finally {
       release()
     }
+  }
+
+  #ownRetention({ linkId, topicId, state }: MirrorRecord): VerifiedMirror['ownRetention'] {
+    const { destination, runtime, topicConfigs, clock } = this.#options.context
+    const configs = runtime(linkId)?.configs
+    if (destination.appender.comparison !== 'record' || !configs || logStartFollowsSource(configs)) return undefined
+    const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
+    // The brokers apply `retention.bytes` once the mirror has stopped.
+    if (state === 'STOPPED' && retentionBytes >= 0) return undefined
+    return { oldestKeptMs: retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs)) }
   }
 
   #source(waiting: (reason: string | undefined) => void): RetryingSource {

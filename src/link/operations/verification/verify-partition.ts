@@ -17,6 +17,8 @@ export interface VerifiedMirror {
   readonly record: () => MirrorRecord | undefined
   /** The topic has, or may have had, `compact` in its `cleanup.policy`. */
   readonly isCompacted: boolean
+  /** The mirror's own `retention.ms`, if the nodes apply it through the client port. */
+  readonly ownRetention: { readonly oldestKeptMs: number } | undefined
   readonly pace: ReadPace
   readonly signal: AbortSignal
 }
@@ -90,6 +92,7 @@ class PartitionVerification {
     const range = this.#rangeOf(bounds)
     const progress = newProgress(range.from)
     const isCovered = this.#reportUncovered(bounds, range, progress)
+    const lacksRecords = await this.#reportDeletedEarly(bounds, progress)
     begun(range, progress)
     // Kafka brokers lead a promoted topic, and they do not report how far they have compacted it.
     const compactedTo = log.state().cleanedOffset ?? (await log.compactedTo())
@@ -106,7 +109,7 @@ class PartitionVerification {
     }
     const before = progress.uncompared.length
     const difference = (await comparePartition(ends, range, progress)) ?? (await this.#unendedTransaction(log))
-    return { range, difference, isIncomplete: !isCovered || progress.uncompared.length > before }
+    return { range, difference, isIncomplete: !isCovered || lacksRecords || progress.uncompared.length > before }
   }
 
   /** Equal batches do not help a read_committed consumer that waits for a marker which will never be fetched. */
@@ -179,10 +182,30 @@ class PartitionVerification {
     }
     const missesFrom = this.#requested.from !== undefined && this.#requested.from < range.from
     const missesTo = this.#requested.to !== undefined && this.#requested.to > range.to
-    // A mirror that has none of its source's records must not be reported as equal.
-    const hasNothing = mirror.to < source.to && mirror.to <= Math.max(mirror.from, source.from)
+    // A comparison of nothing must not be reported as equal, unless there is nothing to compare.
+    const hasNothing = source.from < source.to && range.from === range.to
     // Nor must a mirror that extends beyond its source.
     return !missesFrom && !missesTo && !hasNothing && mirror.to <= source.to
+  }
+
+  /** Release 0.3.0 deleted all records of such a mirror if a search by time found none. */
+  async #reportDeletedEarly({ source, mirror }: Bounds, { uncompared }: ComparisonProgress): Promise<boolean> {
+    const { ownRetention } = this.#mirror
+    const { partition, from = 0 } = this.#requested
+    const { sourceTopic, startOffsets } = this.#record()
+    const first = Math.max(source.from, startOffsets[partition] ?? 0, from)
+    if (!ownRetention || first >= mirror.from) return false
+    const spec = { timestampMs: BigInt(ownRetention.oldestKeptMs) }
+    const found = await this.#mirror.source.query((cluster, signal) =>
+      cluster.listOffsets(sourceTopic, [partition], { spec, isolation: 'read_uncommitted', signal }),
+    )
+    const missing = { from: Math.max(first, found.get(partition) ?? source.to), to: Math.min(mirror.from, source.to) }
+    if (missing.from >= missing.to) return false
+    const reason =
+      'the mirror has deleted records that are within its retention.ms. The source still has them: ' +
+      'delete the mirror and create it again, or copy them from the source if the topic was promoted'
+    uncompared.push({ ...missing, reason })
+    return true
   }
 
   #sourceEnd(): ReadableEnd {
