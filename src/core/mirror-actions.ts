@@ -9,7 +9,7 @@ export const mirrorActionOptions = {
   },
   acceptFillers: {
     field: 'accept_fillers',
-    summary: 'fail over although consumers can read filler tombstones as deletions (client mode)',
+    summary: 'continue although consumers can read fillers, which the source does not have (client mode)',
   },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
@@ -80,7 +80,7 @@ const rows = {
   resume: {
     label: 'Resume',
     summary: 'resume paused mirror topics, or failed ones that still match their source',
-    options: [],
+    options: ['acceptFillers'],
     reached: [...following, 'PENDING_SYNCHRONIZE'],
   },
   'reverse-and-start-mirror': {

@@ -26,6 +26,7 @@ import type { Members } from './members/members.ts'
 import { clientStateTopicName } from './members/names.ts'
 import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
+import { SearchWatch } from './preview/search-watch.ts'
 import { sampleSource } from './preview/source-sample.ts'
 import { clientHandOver } from './stop/client-hand-over.ts'
 import { FinishCalls, type FinishCallsOptions } from './stop/finish-calls.ts'
@@ -110,6 +111,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       (await appender.openForReading(topicId, partition)).state().logEndOffset >= endOffset &&
       (await appender.visibleFillers(topicId, partition)) === undefined,
   })
+  const searches = new SearchWatch(appender, clock)
 
   const listeners = new Set<() => void>()
   const onTopicsChanged = (): void => {
@@ -124,6 +126,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     onTopicsChanged,
     onDisturbed: topicIds => fence.disturbed(topicIds),
     async onDeleted(topic) {
+      searches.forget(topic.topicId)
       if (!coordinates()) return false
       await Promise.all([appender.forget(topic.topicId, topic.partitions), fence.configs.forget(topic)])
       return true
@@ -161,6 +164,10 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     stateBlocker: () => stateBrokers.blocker(),
     previewMirror: mirror => previewMirror(parts, mirror),
     fillerWarning: topicId => fillers.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
+    searchWarning: topicId => searches.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
+    acceptFillers: options.appender.fillPolicy.acceptsFillers
+      ? undefined
+      : topicId => appender.acceptFillers(topicId, cache.requireTopic(topicId).partitions),
     acls: () => fence.acls.intended(),
     hasLogin: user => cache.facts.scramUsers.has(user),
     createTopic: (request, how) => admin.create(request, how),
@@ -221,7 +228,7 @@ function logOpener(
     const retentionBytesAtRisk: NodeLog['retentionBytesAtRisk'] = async limits => {
       const route = topics.routeOf(topicId, partition)
       if (!route) throw new Error(`topic ${topicId} does not exist on this cluster`)
-      return await riskOf({ ...route, partition }, log.state(), limits)
+      return await riskOf({ ...route, partition }, log, limits)
     }
     return Object.assign(log, { retentionBytesAtRisk })
   }

@@ -168,6 +168,11 @@ export class MirrorPartition implements FetchSink {
     const verified = verifyBatches(batches.records, context)
     try {
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
+      if (log.supervise) {
+        // Its append can fill an offset gap for minutes, and the lag must show meanwhile.
+        metrics.lag.seen(batches.highWatermark, batches.receivedMs)
+        await log.onFollowing?.()
+      }
       await ledger.extend((isRepaired ? verifyBatches(records, context) : verified).newEpochs, before)
       if (records.length > 0) {
         await appendBatches(log, records, before, verified.nextOffset)
@@ -269,6 +274,7 @@ export class MirrorPartition implements FetchSink {
       return this.#truncated(`the source ends at offset ${latest}, but the mirror has data up to ${logEndOffset}`)
     // The offset is in range again. The error came from a leader that had just been elected.
     if (earliest <= logEndOffset) return 'continue'
+    metrics.lag.seen(latest, this.#options.clock.monotonicMs())
     if (earliest === latest && !this.#isLastingEmpty(earliest)) return { retryAfterMs: 1000 }
     try {
       const skipped = await skipDeleted(this.#repairParts, {

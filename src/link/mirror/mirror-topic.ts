@@ -21,6 +21,7 @@ import { EpochLedger } from './partition/epoch-ledger.ts'
 import { type IncidentCounts, type IncidentKind, PartitionMetrics } from './partition/partition-metrics.ts'
 import { PartitionPipeline } from './partition/partition-pipeline.ts'
 import { PartitionWatch } from './partition/partition-watch.ts'
+import { sourceTimestampAt } from './partition/source-timestamp.ts'
 import { TransientErrors } from './transient-errors.ts'
 
 export interface MirrorTopicOptions {
@@ -171,6 +172,7 @@ export class MirrorTopic {
       openLog: () => destination.appender.open(record.topicId, partition),
       sink: (log, signal) => this.#sink(metrics, log, signal),
       compareTail: (log, fromOffset, signal) => divergenceFrom(this.#copies(partition, log, signal), fromOffset),
+      sourceTimestampAt: (offset, signal) => sourceTimestampAt({ source, sourceTopic, partition, signal }, offset),
       fail: (reason, signal) => this.#fail([partition], { error: 'UNKNOWN', reason }, signal),
       clock,
       random,

@@ -53,6 +53,13 @@ export interface MirrorLog extends NodeLog {
    */
   startAt(offset: number): Promise<MirrorLogState>
   /**
+   * Fails the mirror and rejects, if emptying the log and starting it at `offset` takes fillers that the operator has
+   * not accepted. Absent if the destination writes none.
+   */
+  assertMayRestart?(offset: number): Promise<void>
+  /** The source has the offset at the log end. Consumers may start from now on, so a consent to fillers ends. */
+  onFollowing?(): Promise<void>
+  /**
    * Appends verified batches at their offsets, if the log has the expected end offset and leader epoch. The first batch
    * of an empty log may begin below that offset. The buffer may be changed in place until the call settles.
    *
@@ -63,7 +70,7 @@ export interface MirrorLog extends NodeLog {
     batches: Buffer,
     options: { expectedEndOffset: number; leaderEpoch?: number; nextOffset?: number | undefined },
   ): Promise<AppendResult>
-  /** Raises the log start offset, at most to the high watermark. */
+  /** Raises the log start offset, at most to the high watermark. A marker that searches need can hold it back. */
   raiseLogStart(offset: number): Promise<MirrorLogState>
 }
 

@@ -73,6 +73,10 @@ export interface Destination {
   previewMirror?(mirror: PlannedMirror): Promise<readonly string[]>
   /** Warns of records that only use up offsets, if consumers can read any. Absent if the destination writes none. */
   fillerWarning?(topicId: Uuid): string | undefined
+  /** Warns that a search by time finds no offset. Absent if the destination adds nothing that could cause that. */
+  searchWarning?(topicId: Uuid): string | undefined
+  /** Lets a mirror skip deleted offsets with fillers, which consumers can read. Absent if that needs no consent. */
+  readonly acceptFillers?: ((topicId: Uuid) => Promise<void>) | undefined
   /** `retentionMs` is how long the cluster keeps the offsets of an idle group. */
   readonly groups: DestinationGroups & { readonly retentionMs: number }
   /** Undefined if the cluster has no share groups (KIP-932). Their offsets are start offsets, without metadata. */

@@ -41,6 +41,8 @@ export interface LogSupervisor {
   readonly signal: AbortSignal
   /** Describes how the log differs from the source from this offset on. Undefined if it does not. */
   compareTail(fromOffset: number): Promise<string | undefined>
+  /** The timestamp of the source's first record from this offset on, or -1 if there is none or it is unknown. */
+  sourceTimestampAt(offset: number): Promise<number>
   /** Fails the mirror, for a fatal error outside `append`. */
   fail(reason: string): void
 }

@@ -190,6 +190,7 @@ function partitionRound(parts: EngineParts, link: TaskedLink): Round {
   const destination = {
     createPartitions: (topicId: Uuid, count: number) =>
       guarded(topicId, () => parts.admin().createPartitions(topicId, count)),
+    acceptFillers: parts.destination.acceptFillers,
   }
   const seen = ({ mirrorTopic, topicId }: MirrorRecord, count: number) => {
     const mirror = link.mirror(mirrorTopic)

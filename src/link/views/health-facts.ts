@@ -42,6 +42,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     loop: record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : undefined,
     tombstoneRisk: tombstoneRisk(context, record, live),
     fillerWarning: record.state === 'STOPPED' ? undefined : context.destination.fillerWarning?.(record.topicId),
+    searchWarning: context.destination.searchWarning?.(record.topicId),
     strandedRecords: runtime?.stranded.of(record)?.records,
     mayBeRetried: runtime?.stranded.of(record)?.mayBeRetried,
   })

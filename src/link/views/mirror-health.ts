@@ -41,6 +41,7 @@ export interface MirrorFacts {
   readonly loop?: string | undefined
   readonly tombstoneRisk?: string | undefined
   readonly fillerWarning?: string | undefined
+  readonly searchWarning?: string | undefined
   readonly strandedRecords?: number | undefined
   readonly mayBeRetried?: boolean | undefined
 }
@@ -80,6 +81,7 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
         'Move the remaining producers to this cluster, then copy the records' +
         (facts.mayBeRetried ? `. ${RETRIED_RECORDS}` : ''),
     ]
+  if (facts.searchWarning !== undefined) yield ['TIME_SEARCH_FAILS', facts.searchWarning]
   if (activity === 'stopped') return
   if (facts.failure !== undefined) yield ['MIRROR_FAILED', facts.failure]
   if (facts.transition !== undefined) yield ['IN_TRANSITION', facts.transition]

@@ -28,6 +28,14 @@ export const clientModeProperties = {
       'In client mode, fills the gaps in the history of a compacted topic with tombstones of the next key. That is ' +
       'much cheaper than markers, but consumers see false deletes until compaction removes them.',
   }),
+  'lockstep.client.accept.fillers': booleanRow({
+    default: false,
+    mutable: false,
+    doc:
+      "In client mode, lets a mirror that the source's retention has overtaken continue by itself. Its running " +
+      'consumers then receive an empty record for each lost offset. By default, the mirror fails until it is ' +
+      'resumed with --accept-fillers.',
+  }),
   'lockstep.client.fill.offsets.per.second': intRow({
     default: 10_000_000,
     min: 1,

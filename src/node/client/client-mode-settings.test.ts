@@ -22,7 +22,7 @@ const problemsOf = (properties: Record<string, string>): Promise<readonly string
 test('bootstrap servers and a key file suffice', async () => {
   const { client, joined, warnings } = await load(minimal)
   deepEqual([client?.destination.bootstrapServers, joined, warnings], [['a:9092', 'b:9092'], undefined, []])
-  deepEqual(client?.appender.fillPolicy, { gaps: 'markers', tombstones: false })
+  deepEqual(client?.appender.fillPolicy, { gaps: 'markers', tombstones: false, acceptsFillers: false })
 })
 
 test('every problem is reported under the name that the file uses', async () => {

@@ -109,6 +109,7 @@ export function clientModeSettings(
       fillPolicy: {
         gaps: own('lockstep.client.gap.fill') ?? 'none',
         tombstones: own('lockstep.client.gap.tombstones.enable') ?? false,
+        acceptsFillers: own('lockstep.client.accept.fillers') ?? false,
       },
       fillOffsetsPerSecond: own('lockstep.client.fill.offsets.per.second') ?? 0,
       markersPerSecond: own('lockstep.client.markers.per.second') ?? 0,

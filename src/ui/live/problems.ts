@@ -51,6 +51,7 @@ const WORDS: Readonly<Record<string, string>> = {
   BROKER_OUT_OF_SYNC: 'under-replicated',
   TOMBSTONES_AT_RISK: 'with tombstones at risk',
   VISIBLE_FILLERS: 'with visible fillers',
+  TIME_SEARCH_FAILS: 'with failing searches by time',
   TASK_FAILING: 'with a failing task',
   LAGGING: 'lagging',
   NOT_CAUGHT_UP: 'catching up',

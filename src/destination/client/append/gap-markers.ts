@@ -1,4 +1,4 @@
-/** Fills the offset gaps of one partition with ABORT markers, which no consumer sees. */
+/** Fills the offset gaps of one partition with ABORT markers, which most consumers skip. */
 import type { Clock } from '../../../core/clock.ts'
 import type { BrokerPace } from './broker-pace.ts'
 import type { LogCursor } from './log-cursor.ts'

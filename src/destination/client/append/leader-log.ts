@@ -102,6 +102,13 @@ export class LeaderLog {
     return this.#options.client.brokers.readBatches(target.leader, { ...target, ...range, servedBy: 'leader' })
   }
 
+  /** The first offset whose timestamp is at least this one. Undefined does not prove that there is none. */
+  async search(timestamp: number): Promise<number | undefined> {
+    const { brokers } = this.#options.client
+    const offset = await this.atLeader(at => brokers.listOffset(at.leader, { ...at, timestamp: BigInt(timestamp) }))
+    return offset < 0 ? undefined : offset
+  }
+
   #bounds(target: Target): Promise<[logStartOffset: number, highWatermark: number]> {
     const list = (timestamp: bigint) => this.#options.client.brokers.listOffset(target.leader, { ...target, timestamp })
     return Promise.all([list(EARLIEST), list(LATEST)])

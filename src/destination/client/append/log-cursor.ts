@@ -223,7 +223,7 @@ export class LogCursor {
     if (this.#producerId !== undefined) return this.#producerId
     const id = await this.#options.producerIds.forRecords()
     this.permit()
-    await this.facts.save('producer', { id: String(id), createdAtMs: this.#options.clock.nowMs() })
+    await this.facts.save('producer', { id: String(id), createdAtMs: this.#options.clock.nowMs(), datesFillers: true })
     this.#producerId = id
     return id
   }
@@ -316,7 +316,7 @@ export class LogCursor {
   /**
    * Ends the log of the mirror with a marker that raises the epoch of the records' producer. The leader then refuses
    * every late batch. Kafka changes an epoch only by an append, so this takes an offset. Late markers can still arrive,
-   * but no consumer sees them.
+   * but they replace no record.
    */
   async seal(): Promise<void> {
     const offset = this.#end

@@ -9,6 +9,7 @@ import { PartitionWriter } from './partition-writer.ts'
 import { ProducerIds } from './producer-ids.ts'
 import { StartFill } from './start-fill.ts'
 import { StoredFacts } from './stored-facts.ts'
+import { failingSearch, mayHideRecords } from './time-search.ts'
 import { visibleFillers } from './visible-fillers.ts'
 import { WritePlanner } from './write-planner.ts'
 import { WriteRequests } from './write-requests.ts'
@@ -54,7 +55,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     planner: new WritePlanner(clock),
     producerIds: new ProducerIds(client.pool),
     markerPace: new BrokerPace(clock, options.markersPerSecond ?? MARKERS_PER_SECOND),
-    startFill: new StartFill(clock, new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),
+    startFill: new StartFill(new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),
   }
   // A partition keeps its writer until it is stopped or deleted, because only that writer knows of its lost requests.
   const writers = new Map<string, PartitionWriter>()
@@ -95,6 +96,18 @@ export function openAppender(options: AppenderOptions): ClientAppender {
       await store.refresh()
       const log = new ReplicatedLog(new LeaderLog(topicId, partition, options))
       return await visibleFillers(log, new StoredFacts(store, topicId, partition))
+    },
+    async acceptFillers(topicId, partitions) {
+      await store.refresh()
+      const accept = (_: unknown, partition: number) =>
+        new StoredFacts(store, topicId, partition).save('acceptsFillers', true)
+      await Promise.all(Array.from({ length: partitions }, accept))
+    },
+    hasMarkers: (topicId, partition) => new StoredFacts(store, topicId, partition).hasMarkers,
+    needsSeal: (topicId, partition) => writers.get(`${topicId} ${partition}`)?.needsSeal === true,
+    async failingSearch(topicId, partition) {
+      const facts = new StoredFacts(store, topicId, partition)
+      return mayHideRecords(facts) ? await failingSearch(new LeaderLog(topicId, partition, options), facts) : undefined
     },
     drain: async () => (await Promise.all([...writers.values()].map(writer => writer.drain()))).every(Boolean),
     async forget(topicId, partitions) {

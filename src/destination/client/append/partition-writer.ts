@@ -13,13 +13,22 @@ import { KeylessRecords } from './keyless-records.ts'
 import { ReplicatedLog, stateOf } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
+import { searchableStart } from './time-search.ts'
 import { damageOf, isFatal, LogDamaged, WriteRefused } from './write-failures.ts'
 import type { WritePlanner } from './write-planner.ts'
 import { MARKERS_MAX } from './write-requests.ts'
-import type { FillPolicy, FinishedLog, FinishOptions, WriterMembership, WriterTopics } from './writer-ports.ts'
+import type {
+  FillPolicy,
+  FinishedLog,
+  FinishOptions,
+  WriterMembership,
+  WriterStore,
+  WriterTopics,
+} from './writer-ports.ts'
 
 export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransactionsOptions {
   readonly membership: WriterMembership
+  readonly store: Pick<WriterStore, 'refresh'>
   readonly topics: WriterTopics
   readonly fillPolicy: (topicId: Uuid) => FillPolicy
   readonly startFill: StartFill
@@ -30,6 +39,8 @@ export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransact
 const BATCH_BYTES_DEFAULT = 1_048_588
 /** A fetch response has this many batches of a partition only if they are small, and the mirror is behind. */
 const SMALL_BATCHES_MIN = 32
+/** How long a marker that holds the log start offset back is not checked again. */
+const HELD_BACK_MS = 30_000
 
 type Signal = AbortSignal | undefined
 
@@ -44,6 +55,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   #fillingTo: number | undefined
   /** The log end at the last poll. */
   #polledEnd = -1
+  #heldBack: { readonly offset: number; readonly untilMs: number } | undefined
 
   constructor(cursor: LogCursor, options: PartitionWriterOptions) {
     super(cursor.log)
@@ -58,6 +70,11 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   get isObsolete(): boolean {
     const { log, facts } = this.#cursor
     return facts.get('finished') !== undefined || !this.#options.topics.routeOf(log.topicId, 0)
+  }
+
+  get needsSeal(): boolean {
+    const { isLocated, needsSeal, log } = this.#cursor
+    return isLocated && needsSeal && this.#options.fillPolicy(log.topicId).gaps === 'markers'
   }
 
   override state(): MirrorLogState {
@@ -87,9 +104,32 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       if (offset <= this.#cursor.end) return
       await this.#enterGap(supervisor)
       if (!this.state().isEmpty) return await this.#fillGap(offset, supervisor)
+      if (this.#cursor.end > 0) await this.#assertFillersAccepted(offset)
+      // The source's log start offset can move on during the fill.
+      await this.#cursor.facts.save('acceptsFillers', true)
       await this.#options.startFill.begin(this.#cursor, offset)
-      await this.#completeStart(offset, supervisor?.signal)
+      await this.#completeStart(offset, supervisor)
     })
+  }
+
+  async assertMayRestart(offset: number): Promise<void> {
+    await this.#supervised(() => this.#assertFillersAccepted(offset))
+  }
+
+  onFollowing(): Promise<void> {
+    return this.#cursor.facts.remove('acceptsFillers')
+  }
+
+  async #assertFillersAccepted(offset: number): Promise<void> {
+    const { log, facts, end } = this.#cursor
+    if (this.#options.fillPolicy(log.topicId).acceptsFillers) return
+    await this.#options.store.refresh()
+    if (facts.get('acceptsFillers')) return
+    throw new WriteRefused(
+      `the source has deleted offsets ${end} to ${offset - 1} before they were mirrored. Skipping them takes ` +
+        "fillers, which running consumers would receive as empty records. Stop the mirror's consumers, resume it " +
+        'with --accept-fillers, and start them when it is HEALTHY',
+    )
   }
 
   raiseLogStart(offset: number): Promise<MirrorLogState> {
@@ -97,8 +137,19 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       await this.#prepare(supervisor)
       const { logStartOffset, logEndOffset } = this.state()
       const target = Math.min(offset, logEndOffset)
-      if (target > logStartOffset) await this.#cursor.deleteRecords(target)
+      if (target <= logStartOffset) return
+      const start = target < logEndOffset && this.#cursor.facts.hasMarkers ? await this.#searchable(target) : target
+      if (start > logStartOffset) await this.#cursor.deleteRecords(start)
     })
+  }
+
+  /** The engine repeats its request with every fetch response while a marker holds the log start offset back. */
+  async #searchable(offset: number): Promise<number> {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (this.#heldBack?.offset === offset && nowMs < this.#heldBack.untilMs) return 0
+    const start = await searchableStart(this.#cursor.log, offset)
+    if (start < offset) this.#heldBack = { offset, untilMs: nowMs + HELD_BACK_MS }
+    return start
   }
 
   async append(batches: Buffer, options: Parameters<MirrorLog['append']>[1]): Promise<AppendResult> {
@@ -193,12 +244,12 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (pending === undefined) {
       if (cursor.end > 0 || startOffset === 0) return
       await this.#options.startFill.begin(cursor, startOffset)
-      return await this.#completeStart(startOffset, signal)
+      return await this.#completeStart(startOffset, { signal })
     }
     const offset = Math.min(pending, Math.max(startOffset, cursor.end))
     // Late fillers would land above the deleted ones.
     if (offset < pending && cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
-    await this.#completeStart(offset, signal)
+    await this.#completeStart(offset, { signal })
   }
 
   /** Resolves to false if only time can end the late batches, because this node cannot write markers. */
@@ -232,7 +283,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (cursor.facts.get('finished')) throw new Error('the mirror has been stopped')
     await cursor.locate()
     const pending = cursor.facts.get('startOffset')
-    if (pending !== undefined) await this.#completeStart(pending, supervisor?.signal)
+    if (pending !== undefined) await this.#completeStart(pending, supervisor)
     const fromOffset = this.#uncomparedFrom()
     if (fromOffset !== undefined && supervisor) {
       const difference = await supervisor.compareTail(fromOffset)
@@ -248,9 +299,11 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return offset < mirroredEnd ? offset : undefined
   }
 
-  async #completeStart(offset: number, signal: Signal): Promise<void> {
-    const batchBytesMax = this.#batchBytesMax()
-    await this.#filling(offset, () => this.#options.startFill.complete(this.#cursor, { offset, batchBytesMax, signal }))
+  /** A stop has no supervisor, because it must not need the source. */
+  async #completeStart(offset: number, caller: LogSupervisor | { readonly signal: Signal } | undefined): Promise<void> {
+    const sourceTimestamp = caller && 'sourceTimestampAt' in caller ? await caller.sourceTimestampAt(offset) : -1
+    const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), signal: caller?.signal }
+    await this.#filling(offset, () => this.#options.startFill.complete(this.#cursor, fill))
   }
 
   async #write(writes: readonly PlannedWrite[], supervisor: LogSupervisor | undefined): Promise<void> {

@@ -2,26 +2,33 @@
  * Makes an empty log begin at a later offset. Kafka has no way to skip offsets, so this appends a filler record for
  * each and deletes them. The offset is stored first, so that after a crash the next owner completes the fill.
  */
-import type { Clock } from '../../../core/clock.ts'
-import { FILLER_RECORDS_MAX, fillerBatch } from '../records/fillers.ts'
+import { FILLER_RECORDS_MAX, fillerBatch, withTimestamp } from '../records/fillers.ts'
 import type { BatchWrite } from '../records/plan-writes.ts'
 import type { BrokerPace } from './broker-pace.ts'
 import type { LogCursor } from './log-cursor.ts'
+
+export interface Fill {
+  readonly offset: number
+  /**
+   * That of the source's record at `offset`, or -1. Deleted fillers stay in their segment, where Kafka still counts
+   * their timestamp. Unless they are older than the record, they can end a search by time or for the largest timestamp.
+   */
+  readonly sourceTimestamp: number
+  readonly batchBytesMax: number
+  readonly signal: AbortSignal | undefined
+}
 
 /** The offsets that are filled per turn of the pace, unless that takes it more than a second. */
 const ROUND_OFFSETS = 16 * FILLER_RECORDS_MAX
 /** Fillers are deleted whenever there are this many, which take about 70 MB. */
 const UNDELETED_MAX = 128 * ROUND_OFFSETS
-const TEMPLATE_AGE_MS_MAX = 60_000
 
 export class StartFill {
-  readonly #clock: Clock
   readonly #pace: BrokerPace
   /** By record count, which is a power of two. */
-  readonly #templates = new Map<number, { readonly bytes: Buffer; readonly timestamp: number }>()
+  readonly #templates = new Map<number, Buffer>()
 
-  constructor(clock: Clock, pace: BrokerPace) {
-    this.#clock = clock
+  constructor(pace: BrokerPace) {
     this.#pace = pace
   }
 
@@ -31,14 +38,12 @@ export class StartFill {
     await cursor.facts.save('startOffset', offset)
   }
 
-  async complete(
-    cursor: LogCursor,
-    { offset, batchBytesMax, signal }: { offset: number; batchBytesMax: number; signal: AbortSignal | undefined },
-  ): Promise<void> {
+  async complete(cursor: LogCursor, fill: Fill): Promise<void> {
+    const { offset, signal } = fill
     while (cursor.end < offset) {
       const to = Math.min(offset, cursor.end + Math.min(ROUND_OFFSETS, this.#pace.perSecond))
       await this.#pace.take(cursor.leader, to - cursor.end, signal)
-      await cursor.produce(this.#batches(cursor.end, to, batchBytesMax), { traffic: 'fillers', signal })
+      await cursor.produce(this.#batches(cursor.end, to, fill), { traffic: 'fillers', signal })
       // The last batch stays, because a new replica rebuilds the producer's state from it.
       if (cursor.end - cursor.log.state().logStartOffset > UNDELETED_MAX) await cursor.deleteRecords(cursor.end - 1)
     }
@@ -46,20 +51,18 @@ export class StartFill {
     await cursor.facts.remove('startOffset')
   }
 
-  *#batches(from: number, to: number, batchBytesMax: number): Generator<BatchWrite> {
+  *#batches(from: number, to: number, { sourceTimestamp, batchBytesMax }: Fill): Generator<BatchWrite> {
+    const timestamp = Math.max(-1, sourceTimestamp - 1)
     let count = FILLER_RECORDS_MAX
     for (let baseOffset = from; baseOffset < to; baseOffset += count) {
-      while (count > 1 && (count > to - baseOffset || this.#template(count).bytes.length > batchBytesMax)) count /= 2
-      const { bytes, timestamp } = this.#template(count)
-      yield { kind: 'batch', baseOffset, count, bytes: Buffer.from(bytes), maxTimestamp: timestamp }
+      while (count > 1 && (count > to - baseOffset || this.#template(count).length > batchBytesMax)) count /= 2
+      const bytes = withTimestamp(this.#template(count), timestamp)
+      yield { kind: 'batch', baseOffset, count, bytes, maxTimestamp: timestamp }
     }
   }
 
-  #template(count: number): { readonly bytes: Buffer; readonly timestamp: number } {
-    const timestamp = this.#clock.nowMs()
-    const known = this.#templates.get(count)
-    if (known && Math.abs(timestamp - known.timestamp) < TEMPLATE_AGE_MS_MAX) return known
-    const template = { bytes: fillerBatch(count, timestamp), timestamp }
+  #template(count: number): Buffer {
+    const template = this.#templates.get(count) ?? fillerBatch(count)
     this.#templates.set(count, template)
     return template
   }

@@ -6,12 +6,17 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { FinishedLog, WriterStore } from './writer-ports.ts'
 
 interface Facts {
-  /** The producer of all batches, on every node. Its epoch stays 0, because a new one accepts sequence 0 anywhere. */
-  readonly producer: { readonly id: string; readonly createdAtMs: number }
+  /**
+   * The producer of all batches, on every node. Its epoch stays 0, because a new one accepts sequence 0 anywhere.
+   * Release 0.3.0, whose fillers have the time of the copy, did not set `datesFillers`.
+   */
+  readonly producer: { readonly id: string; readonly createdAtMs: number; readonly datesFillers?: true }
   /** The producer of the markers. A marker with a new epoch makes the leader refuse those of earlier epochs. */
   readonly markers: { readonly id: string; readonly epoch: number }
   /** Present while fillers below this offset are written and deleted. */
   readonly startOffset: number
+  /** The operator expects fillers. That lasts until the partition follows its source, and may have consumers. */
+  readonly acceptsFillers: true
   /** Tombstones may fill gaps below this offset. */
   readonly tombstonesEnd: number
   /** The partition's transactional id has been used. */
@@ -21,7 +26,16 @@ interface Facts {
   readonly finished: FinishedLog
 }
 
-const NAMES = ['producer', 'markers', 'startOffset', 'tombstonesEnd', 'transactions', 'damage', 'finished'] as const
+const NAMES = [
+  'producer',
+  'markers',
+  'startOffset',
+  'acceptsFillers',
+  'tombstonesEnd',
+  'transactions',
+  'damage',
+  'finished',
+] as const
 
 export class StoredFacts {
   readonly #store: WriterStore
@@ -30,6 +44,11 @@ export class StoredFacts {
   constructor(store: WriterStore, topicId: Uuid, partition: number) {
     this.#store = store
     this.#prefix = `append/${topicId}/${partition}/`
+  }
+
+  /** True if markers have filled an offset gap. */
+  get hasMarkers(): boolean {
+    return this.get('markers') !== undefined || this.get('transactions') !== undefined
   }
 
   get<Name extends keyof Facts>(name: Name): Facts[Name] | undefined {

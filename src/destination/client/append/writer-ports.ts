@@ -56,6 +56,8 @@ export interface FillPolicy {
   readonly gaps: 'markers' | 'transactions' | 'none'
   /** In a compacted topic, fills gaps before records that are older than the mirror with tombstones of the next key. */
   readonly tombstones: boolean
+  /** Writes fillers without the operator's consent to a mirror that may have consumers. */
+  readonly acceptsFillers?: boolean
 }
 
 /** Records that the source does not have, and that consumers can read. */
@@ -92,6 +94,14 @@ export interface ClientAppender extends Appender {
   finish(topicId: Uuid, partition: number, options: FinishOptions): Promise<FinishedLog>
   /** Any node may call this. It reads the log to find out whether compaction has removed the tombstones. */
   visibleFillers(topicId: Uuid, partition: number): Promise<VisibleFillers | undefined>
+  /** Any node may call this. It lets every partition write fillers until it follows its source again. */
+  acceptFillers(topicId: Uuid, partitions: number): Promise<void>
+  /** True if markers have filled an offset gap of the partition. */
+  hasMarkers(topicId: Uuid, partition: number): boolean
+  /** True if this node mirrors the partition, and a failover would end it with a marker now. */
+  needsSeal(topicId: Uuid, partition: number): boolean
+  /** Any node may call this. Resolves to a timestamp for which a search finds no offset, although there is one. */
+  failingSearch(topicId: Uuid, partition: number): Promise<number | undefined>
   /** Call this while the lease is suspended. Resolves to false if a request of this node may still be appended. */
   drain(): Promise<boolean>
   /** Removes what is stored about the partitions of a topic that is deleted or no longer a mirror. */

@@ -1,5 +1,6 @@
 /** The statement of a dry run: whether a mirror can be exact, and what its first copy costs the destination. */
 import type { FillPolicy } from '../append/writer-ports.ts'
+import { MARKER_EFFECTS } from './marker-effects.ts'
 import { type SourceSample, sum } from './source-sample.ts'
 
 export interface PlannedCopy {
@@ -45,13 +46,21 @@ export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): string
       : `"${topic}" can be exact only until its source has an offset gap, as compaction and transactions leave. ` +
         `${sample.isComplete ? 'It has none now' : 'A sample has none'}. ${remedy}.`
   const fillers = sum(startOffsets)
+  const markers = remedy === undefined ? markerCause(copy, abilities) : undefined
   return [
     verdict,
     `Its records take about ${size(sample.bytes)} per replica${sample.isComplete ? '' : ', estimated from a sample'}.`,
     ...(fillers > 0 ? [startCost(startOffsets, abilities)] : []),
     ...(sample.gapOffsets > 0 ? [gapCost(copy, abilities)] : []),
+    ...(markers === undefined ? [] : [`${markers} ${MARKER_EFFECTS}`]),
     ...(usesLogAppendTime ? ["The mirror has the source's append times, with the timestamp type CreateTime."] : []),
   ]
+}
+
+/** Undefined if nothing suggests that the mirror will get markers. */
+function markerCause({ sample, isCompacted }: PlannedCopy, { policy }: FillAbilities): string | undefined {
+  if (sample.gapOffsets > 0 && !(isCompacted && policy.tombstones)) return 'The markers stay in the mirror.'
+  return isCompacted ? 'Offsets that the source compacts before they are mirrored get markers.' : undefined
 }
 
 /** Undefined if the nodes can fill offset gaps. */

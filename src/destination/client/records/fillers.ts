@@ -1,6 +1,7 @@
 /** Batches that only use up offsets. Pure. */
 import assert from 'node:assert/strict'
 import { type Compression, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { at } from '../../../protocol/batches/batch-layout.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { FILLER_HEADER } from '../../../protocol/batches/filler-record.ts'
 import type { RecordInput } from '../../../protocol/batches/record-encoder.ts'
@@ -14,9 +15,16 @@ export const FILLER_RECORDS_MAX = 65_536
 const TOMBSTONE_KEY_BYTES_MAX = 4 * 1024 * 1024
 
 /** Records with an empty key, since a compacted topic refuses null. It is slow to build, so reuse it. */
-export function fillerBatch(count: number, timestamp: number): Buffer {
+export function fillerBatch(count: number): Buffer {
   assert(count >= 1 && count <= FILLER_RECORDS_MAX, 'a filler batch has 1 to 65,536 records')
-  return repeated({ timestamp: BigInt(timestamp), key: Buffer.alloc(0), value: null }, count, 'zstd')
+  return repeated({ timestamp: 0n, key: Buffer.alloc(0), value: null }, count, 'zstd')
+}
+
+/** A copy of a filler batch in which every record has this timestamp. `stampBatch` renews its CRC. */
+export function withTimestamp(fillers: Buffer, timestamp: number): Buffer {
+  const bytes = Buffer.from(fillers)
+  for (const position of [at.baseTimestamp, at.maxTimestamp]) bytes.writeBigInt64BE(BigInt(timestamp), position)
+  return bytes
 }
 
 /**

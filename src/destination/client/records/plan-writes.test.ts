@@ -10,7 +10,7 @@ import { abortedBatchesOf, committedBatches } from '../../../protocol/batches/co
 import { fetchCommitted, randomLog } from '../../../protocol/batches/fakes/random-log.ts'
 import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
 import { computeCrc, verifyBatch } from '../../../protocol/batches/verify-batch.ts'
-import { FILLER_RECORDS_MAX, fillerBatch, tombstoneFillers } from './fillers.ts'
+import { FILLER_RECORDS_MAX, fillerBatch, tombstoneFillers, withTimestamp } from './fillers.ts'
 import { type BatchWrite, type PlannedWrite, planWrites } from './plan-writes.ts'
 import { stampBatch } from './stamp-batch.ts'
 
@@ -111,9 +111,15 @@ test('a record outside the offsets of its batch is refused', () => {
 })
 
 test('a filler takes less than half a byte per offset, and has a key', () => {
-  const bytes = fillerBatch(FILLER_RECORDS_MAX, 1234)
+  const bytes = fillerBatch(FILLER_RECORDS_MAX)
   ok(bytes.length < 0.45 * FILLER_RECORDS_MAX)
-  const records = produce({ kind: 'batch', baseOffset: 0, count: 3, bytes: fillerBatch(3, 1234), maxTimestamp: 1234 })
+  const records = produce({
+    kind: 'batch',
+    baseOffset: 0,
+    count: 3,
+    bytes: withTimestamp(fillerBatch(3), 1234),
+    maxTimestamp: 1234,
+  })
   ok(records.every(({ key }) => key !== null))
 })
 

@@ -84,6 +84,8 @@ test('all fillers block a promote, tombstones refuse a failover, and a fill ends
     appender: {
       openForReading: async () => ({}) as never,
       visibleFillers: async (_topicId, partition) => fillers[partition],
+      hasMarkers: (_topicId, partition) => partition === 0,
+      needsSeal: (_topicId, partition) => partition === 2,
     },
     calls: { finish: unused, awaitSilentNodes: unused, close: () => {} },
     fence: { release: unused },
@@ -93,7 +95,9 @@ test('all fillers block a promote, tombstones refuse a failover, and a fill ends
   fillers[2] = { kind: 'tombstones', endOffset: 7 }
   match((await handOver.refusal?.(ZERO_UUID)) ?? '', /filler tombstones.* in partition 2\. Wait until compaction/)
   deepEqual([...(await handOver.preview(ZERO_UUID, 'promote')).blockers.keys()], [1, 2])
-  const { logs } = await handOver.previewLogs(ZERO_UUID, [0, 1, 2])
+  const { logs, warnings } = await handOver.previewLogs(ZERO_UUID, [0, 1, 2])
+  match(warnings[0] ?? '', /offset gaps in partition 0\. .*kafka-go.* earlier offset than at the source/)
+  match(warnings[1] ?? '', /^partition 2 would end a failover with a marker.*kafka-go/)
   deepEqual(
     logs.map(({ mirroredEnd }) => mirroredEnd),
     [undefined, 9, undefined],

@@ -3,17 +3,19 @@
  * What matters is that no batch of a node can be appended among the records of the clients.
  */
 import { mapAll } from '../../../core/bounded-work.ts'
+import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { FinalLog, HandOver, HandOverPreviews, HandOverRequest } from '../../../link/ports/index.ts'
 import type { ClientAppender, FinishedLog, VisibleFillers } from '../append/writer-ports.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import type { ClientFence } from '../fence/client-fence.ts'
+import { MARKER_EFFECTS } from '../preview/marker-effects.ts'
 import type { FinishCalls } from './finish-calls.ts'
 
 export interface ClientHandOverOptions {
   readonly cache: Pick<ClusterCache, 'requireTopic'>
-  readonly appender: Pick<ClientAppender, 'openForReading' | 'visibleFillers'>
+  readonly appender: Pick<ClientAppender, 'openForReading' | 'visibleFillers' | 'hasMarkers' | 'needsSeal'>
   readonly calls: Pick<FinishCalls, 'finish' | 'awaitSilentNodes' | 'close'>
   readonly fence: Pick<ClientFence, 'release'>
   /** Why the topic's fence cannot be removed now. */
@@ -41,7 +43,10 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
       const [logs, fillers] = await Promise.all([finalLogs(options, topicId, partitions), fillersOf(options, topicId)])
       // A stop completes the fill up to a start offset.
       const fills = new Map(fillers.filter(([, { kind }]) => kind === 'start-offset'))
-      return { logs: logs.map(log => ({ ...log, mirroredEnd: fills.get(log.partition)?.endOffset })), warnings: [] }
+      return {
+        logs: logs.map(log => ({ ...log, mirroredEnd: fills.get(log.partition)?.endOffset })),
+        warnings: markerWarnings(options, topicId, partitions),
+      }
     },
     deposeOtherNodes: () => options.calls.awaitSilentNodes(),
     prepare: request => prepare(options, request),
@@ -66,10 +71,30 @@ async function prepare(options: ClientHandOverOptions, request: HandOverRequest)
     tombstonesOf(options, topicId),
   ])
   await request.recordStopPoints(logs.map((log, index) => ({ ...log, mirroredEnd: finished[index]?.endOffset })))
+  const sealed = logs.flatMap(({ partition, log }, index) =>
+    log.state().logEndOffset > (finished[index]?.endOffset ?? Number.POSITIVE_INFINITY) ? partition : [],
+  )
   return {
     endOffsets: new Map(logs.map(({ partition, log }) => [partition, log.state().logEndOffset])),
-    warnings: [...warnings, ...(tombstones === undefined ? [] : [tombstones])],
+    warnings: [...warnings, ...(tombstones === undefined ? [] : [tombstones]), ...sealWarnings('ends', sealed)],
   }
+}
+
+function markerWarnings({ appender }: ClientHandOverOptions, topicId: Uuid, partitions: readonly number[]): string[] {
+  const marked = partitions.filter(partition => appender.hasMarkers(topicId, partition))
+  const unsealed = partitions.filter(partition => appender.needsSeal(topicId, partition))
+  return [
+    ...(marked.length > 0 ? [`markers have filled offset gaps in partition ${listed(marked)}. ${MARKER_EFFECTS}`] : []),
+    ...sealWarnings('would end a failover', unsealed),
+  ]
+}
+
+function sealWarnings(ends: string, partitions: readonly number[]): string[] {
+  if (partitions.length === 0) return []
+  return [
+    `partition ${listed(partitions)} ${ends} with a marker, which shuts out a late write of a node. ` +
+      CONTROL_BATCH_READERS,
+  ]
 }
 
 function warningsOf(name: string, { damage, uncomparedFrom }: FinishedLog): string[] {

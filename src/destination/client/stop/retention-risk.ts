@@ -4,7 +4,8 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { perBroker, type SharedApi } from '../../../client/shared-requests.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { bytesAtRisk, type RetentionLimits } from '../../../core/retention-limits.ts'
-import type { MirrorLogState } from '../../../link/ports/index.ts'
+import type { ReadableLog } from '../../../link/ports/index.ts'
+import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { DescribeLogDirsApi } from '../../../protocol/messages/35-describe-log-dirs.ts'
 
 interface LedPartition {
@@ -37,15 +38,18 @@ const partitionSizes: SharedApi<LedPartition, number> = {
 export function retentionRisks(
   client: KafkaClient,
   clock: Clock,
-): (led: LedPartition, log: MirrorLogState, limits: RetentionLimits) => Promise<number> {
+): (led: LedPartition, log: ReadableLog, limits: RetentionLimits) => Promise<number> {
   const sizeOf = perBroker(client.connections, partitionSizes)
-  return async (led, { logStartOffset: startOffset, logEndOffset: endOffset }, limits) => {
+  return async (led, log, limits) => {
+    const { logStartOffset: startOffset, logEndOffset: endOffset } = log.state()
     if (startOffset === endOffset) return 0
     const oldestKeptMs = limits.retentionMs < 0 ? 0 : clock.nowMs() - limits.retentionMs
     const found =
       oldestKeptMs > 0
         ? await client.brokers.listOffset(led.leader, { ...led, timestamp: BigInt(Math.floor(oldestKeptMs)) })
         : startOffset
+    const [last] = found < 0 ? batchesIn(await log.readBatches({ offset: endOffset - 1, maxBytes: 1 })) : []
+    if (last && last.maxTimestamp >= oldestKeptMs) throw new Error('a search by time finds no offset in the partition')
     const keptOffset = found < 0 ? endOffset : found
     if (keptOffset <= startOffset && limits.retentionBytes < 0) return 0
     return bytesAtRisk({ startOffset, keptOffset, endOffset, sizeBytes: await sizeOf(led.leader, led) }, limits)

@@ -18,6 +18,7 @@ export interface PartitionPipelineOptions {
   readonly sink: (log: MirrorLog, signal: AbortSignal) => FetchSink & { readonly ended: boolean }
   /** Describes how the log differs from the source from an offset on. */
   readonly compareTail: (log: MirrorLog, fromOffset: number, signal: AbortSignal) => Promise<string | undefined>
+  readonly sourceTimestampAt: (offset: number, signal: AbortSignal) => Promise<number>
   /** Resolves when the failure is durable, or `signal` has aborted. */
   readonly fail: (reason: string, signal: AbortSignal) => Promise<void>
   readonly clock: Clock
@@ -119,13 +120,14 @@ export class PartitionPipeline {
 
   #supervise(log: MirrorLog, signal: AbortSignal): void {
     if (!log.supervise) return
-    const { metrics, compareTail, fail } = this.#options
+    const { metrics, compareTail, sourceTimestampAt, fail } = this.#options
     let isFailing = false
     // The metrics show the progress of `startAt`.
     if (!this.#log) this.#attached(log)
     log.supervise({
       signal,
       compareTail: fromOffset => compareTail(log, fromOffset, signal),
+      sourceTimestampAt: offset => sourceTimestampAt(offset, signal),
       fail(reason) {
         metrics.transientError = reason
         if (isFailing) return

@@ -1,8 +1,12 @@
 /** Resume: a paused mirror continues at its log end. A failed one does too, if its log still matches the source. */
 
 import { mapBounded } from '../../../core/bounded-work.ts'
+import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
+import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
+import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import { compareBatch, queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { divergenceOf, epochEndIfSupported } from '../../mirror/partition/divergence-point.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
@@ -25,40 +29,75 @@ type Context = Pick<
   'desired' | 'changes' | 'operations' | 'destination' | 'nodes' | 'clock' | 'logger' | 'runtime' | 'reconcile'
 >
 
+type Options = MirrorActionOptions<'resume'>
+
+/** How far the source's log start offset is ahead of a mirror partition. */
+interface Deleted {
+  /** From the mirror's log start offset. */
+  readonly offsets: number
+  /** From its log end offset. Positive if the source has deleted offsets that were not mirrored. */
+  readonly unmirrored: number
+  readonly isEmpty: boolean
+}
+
 /** Partitions that are compared concurrently. */
 const parallel = 8
 
 /** Resolves when fetching has resumed. Rejects if the mirror's state forbids it, or with MIRROR_CANNOT_RESUME. */
-export async function resumeMirror(context: Context, id: MirrorId): Promise<ActionResult> {
+export async function resumeMirror(context: Context, id: MirrorId, options: Options): Promise<ActionResult> {
   // The checks run outside the mirror's queue, so that a failover never waits for an unresponsive source.
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
+  const warnings = checkFillers(context, record, { deleted, ...options })
+  if (options.acceptFillers && record.state !== 'ACTIVE') await context.destination.acceptFillers?.(record.topicId)
   return await context.operations.run(mirrorQueue(id), async () => {
     const again = record.failedFrom === 'PENDING_STOPPED' ? '; run the failed promote again' : ''
     const { topicId } = record
     const event = { event: 'resume', reason: `resumed on request${again}` } as const
     await context.changes.transition({ ...id, topicId }, event)
     await context.reconcile()
-    return withDeleted(mirrorPositions(context, id), deleted)
+    return { ...withDeleted(mirrorPositions(context, id), deleted), ...warnings }
   })
 }
 
-export async function previewResume(context: Context, id: MirrorId): Promise<ActionResult> {
+export async function previewResume(context: Context, id: MirrorId, options: Options): Promise<ActionResult> {
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
-  return withDeleted(mirrorPositions(context, id), deleted)
+  const warnings = checkFillers(context, record, { deleted, ...options })
+  return { ...withDeleted(mirrorPositions(context, id), deleted), ...warnings }
 }
 
-function withDeleted(result: ActionResult, deleted: ReadonlyMap<number, number>): ActionResult {
+/** Says what a destination that cannot skip offsets will write in their place. Throws if that needs consent. */
+function checkFillers(
+  { destination, runtime }: Context,
+  { linkId, mirrorTopic: topic }: MirrorRecord,
+  { deleted, acceptFillers }: Options & { readonly deleted: ReadonlyMap<number, Deleted> },
+): Pick<ActionResult, 'warnings'> {
+  const overtaken = [...deleted].filter(([, { unmirrored }]) => unmirrored > 0)
+  const configs = runtime(linkId)?.configs
+  if (!destination.fillerWarning || !configs || overtaken.length === 0) return {}
+  const loss =
+    `the source has deleted ${overtaken.reduce((sum, [, { unmirrored }]) => sum + unmirrored, 0)} offsets of ` +
+    `partition ${listed(overtaken.map(([partition]) => partition))} before they were mirrored`
+  if (!logStartFollowsSource(configs) && overtaken.every(([, { isEmpty }]) => !isEmpty))
+    return { warnings: [`${loss}, and each gets a marker. ${CONTROL_BATCH_READERS}`] }
+  const reason = `${loss}. Skipping them takes fillers, which running consumers receive as empty records`
+  if (acceptFillers || !destination.acceptFillers)
+    return { warnings: [`${reason}. Start consumers once it is HEALTHY`] }
+  const remedy = "Stop the mirror's consumers, and resume it with --accept-fillers (accept_fillers)"
+  throw linkError('MIRROR_CANNOT_RESUME', { topic, reason, remedy })
+}
+
+function withDeleted(result: ActionResult, deleted: ReadonlyMap<number, Deleted>): ActionResult {
   const partitions = result.partitions.map(part => {
-    const deletedAtSource = deleted.get(part.partition)
+    const deletedAtSource = deleted.get(part.partition)?.offsets
     return deletedAtSource === undefined ? part : { ...part, deletedAtSource }
   })
   return { ...result, partitions }
 }
 
-/** By partition, how far the source's log start is ahead of the mirror's. Empty if the source does not respond. */
-async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, number>> {
+/** By partition. Empty if the source does not respond. */
+async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, Deleted>> {
   const runtime = context.runtime(record.linkId)
   const partitions = [...record.startOffsets.keys()]
   if (!runtime?.source || record.state === 'ACTIVE') return new Map()
@@ -67,8 +106,12 @@ async function deletedAtSource(context: Context, record: MirrorRecord): Promise<
     const query = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
     const earliest = await runtime.source.listOffsets(record.sourceTopic, partitions, query)
     const found = await mapBounded(partitions, parallel, async partition => {
-      const { logStartOffset } = (await context.destination.openNodeLog(record.topicId, partition)).state()
-      return [partition, Math.max(0, (earliest.get(partition) ?? logStartOffset) - logStartOffset)] as const
+      const log = await context.destination.openNodeLog(record.topicId, partition)
+      const { logStartOffset, logEndOffset } = log.state()
+      const start = earliest.get(partition) ?? logStartOffset
+      const unmirrored = start - Math.max(logEndOffset, record.startOffsets[partition] ?? 0)
+      const isEmpty = logStartOffset === logEndOffset
+      return [partition, { offsets: Math.max(0, start - logStartOffset), unmirrored, isEmpty }] as const
     })
     return new Map(found)
   } catch (error) {

@@ -1,7 +1,7 @@
 /** PartitionSync: adds a source topic's new partitions to its mirror, starting at their earliest offsets. */
 import type { TaskError } from '../../api/statuses.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
-import type { DestinationAdmin, SourceCluster } from '../../ports/index.ts'
+import type { DestinationAdapter, SourceCluster } from '../../ports/index.ts'
 import type { MirrorChanges } from '../../state/mirror-changes.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
@@ -10,7 +10,7 @@ import { taskErrorOf } from '../sync-task.ts'
 
 export interface PartitionSyncParts {
   readonly source: SourceCluster
-  readonly destination: Pick<DestinationAdmin, 'createPartitions'>
+  readonly destination: Pick<DestinationAdapter, 'createPartitions' | 'acceptFillers'>
   readonly changes: MirrorChanges
   readonly signal: AbortSignal
   readonly nowMs: () => number
@@ -50,7 +50,8 @@ async function grow(parts: PartitionSyncParts, record: MirrorRecord, count: numb
   const added = Array.from({ length: count - known.length }, (_, index) => known.length + index)
   const query = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
   const earliest = await source.listOffsets(sourceTopic, added, query)
-  const starts = added.map(partition => Math.max(0, earliest.get(partition) ?? 0))
+  // The mirror may have consumers. From offset 0, the partition asks for consent before it writes fillers.
+  const starts = added.map(partition => (destination.acceptFillers ? 0 : Math.max(0, earliest.get(partition) ?? 0)))
   await destination.createPartitions(topicId, count)
   await changes.update({ linkId, mirrorTopic, topicId }, current => {
     const isLate = current.stopping !== undefined || current.startOffsets.length !== known.length

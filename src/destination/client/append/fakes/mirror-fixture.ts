@@ -203,12 +203,13 @@ export class MirrorFixture {
       if (!signal.aborted) this.failures.set(partition, reason)
     }
     const compareTail = async (from: number) => this.difference(partition, from, log?.state().logEndOffset)
+    const sourceTimestampAt = async (offset: number) => this.source[offset - this.startOffset]?.timestamp ?? -1
     let log: MirrorLog | undefined
     while (!signal.aborted && !this.failures.has(partition)) {
       try {
         log ??= await node.appender.open(TOPIC_ID, partition)
         node.logs[partition] = log
-        log.supervise?.({ signal, compareTail, fail })
+        log.supervise?.({ signal, compareTail, sourceTimestampAt, fail })
         await beginLog(log, this.startOffset)
         while (!signal.aborted && !this.failures.has(partition)) {
           // As with a real fetcher, an idle partition gets no response.

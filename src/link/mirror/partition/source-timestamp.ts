@@ -1,0 +1,20 @@
+/** Reads the timestamp at which a mirror partition begins, for a destination that writes fillers below it. */
+import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { recordsIn } from '../../../protocol/batches/records-of.ts'
+import type { BothCopies } from './compare-batches.ts'
+
+/** The timestamp of the first record from `offset` on, in the batch at that offset. Otherwise -1, which is safe too. */
+export async function sourceTimestampAt(
+  { source, sourceTopic, partition, signal }: Pick<BothCopies, 'source' | 'sourceTopic' | 'partition' | 'signal'>,
+  offset: number,
+): Promise<number> {
+  try {
+    const bytes = await source.readBatches(sourceTopic, partition, { offset, maxBytes: 1, signal })
+    const [header] = batchesIn(bytes)
+    for (const record of header ? recordsIn(bytes, header) : [])
+      if (record.offset >= offset) return Math.max(-1, Number(record.timestamp))
+  } catch {
+    // The source may have deleted the offset, or be unavailable. The next fetch reports that.
+  }
+  return -1
+}
