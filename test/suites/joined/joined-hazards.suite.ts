@@ -33,6 +33,8 @@ let mirrors: JoinedMirrors
 let node: LockstepNode
 let link: MirrorLink
 let olds = 0
+/** The source's producer ids that a producer of the host cluster had before the node joined. */
+let heldIds: number[] = []
 
 before(async () => {
   if (skip !== false) return
@@ -63,10 +65,8 @@ async function writeWithAnIdOfTheSource(): Promise<void> {
   const transactions = 'org.apache.kafka.tools.TransactionsCommand'
   const reported = await mirrors.runTool(transactions, 'describe-producers', '--topic', 'plain', '--partition', '0')
   const ids = [...reported.matchAll(/^(\d+)\s/gm)].map(([, id]) => Number(id))
-  ok(
-    ids.some(id => id < PRODUCERS),
-    `${ids}`,
-  )
+  heldIds = ids.filter(id => id < PRODUCERS)
+  ok(heldIds.length > 0, `${ids}`)
 }
 
 test('a node that joins begins with the latest snapshot of the metadata', { skip }, () => {
@@ -114,6 +114,13 @@ test('a promote with a broker down: the other one leads, no producer is taken fo
   await mirrors.areEqualEverywhere('orders', node)
   await cluster.node(2).kill()
   await eventually(async () => deepStrictEqual((await mirrors.view('orders'))[0]?.isr.toSorted(), [1, NODE_ID]))
+  const dryRun = `/links/${link.name}/mirrors:promote?validate_only=true`
+  const { data } = (await node.rest.call('POST', dryRun, { mirror_topic_names: ['orders'] })) as {
+    data: { overlapping_producer_ids: number[] }[]
+  }
+  // The producer of a rejected write may have received one of the other ids before the node reserved them.
+  const resetIds = data[0]?.overlapping_producer_ids ?? []
+  ok(heldIds.every(id => resetIds.includes(id)) && resetIds.length < PRODUCERS, `${resetIds}`)
   await link.must('promote', ['orders'])
   await link.waitForStatus('orders', 'STOPPED')
   await eventually(async () => {
@@ -123,7 +130,7 @@ test('a promote with a broker down: the other one leads, no producer is taken fo
   const reported = (await link.history('orders')).map(({ reason }) => reason).join()
   match(reported, /broker 2 is out of sync/)
   // Whose records are taken for repetitions is told where the first ones are.
-  const resetMarkers = PRODUCERS
+  const resetMarkers = resetIds.length
   let end = PRODUCERS * RECORDS + resetMarkers
   for (let producer = 0; producer < PRODUCERS; producer++) {
     const { first } = await eventually(write)
