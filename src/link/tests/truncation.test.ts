@@ -244,3 +244,18 @@ test('a cut that is killed at any of its effects is done by the next node', asyn
       await fixture.engine.stop()
     }
 })
+
+test('a compacted mirror with its own retention keeps the batches that the source has deleted', async () => {
+  const { fixture, source, log } = await mirroring('truncate', { 'topic.config.sync.include': 'delete.retention.ms' })
+  const oldest = batchAt(0, 10)
+  source.append(oldest, batchAt(10, 10), batchAt(20, 10))
+  await fixture.mirrorAll()
+  source.logStartOffset = 10
+  source.batches = source.batches.slice(1)
+  log.cleanedOffset = 25
+  source.truncateTo(20)
+  source.append(batchAt(20, 3, { epoch: 1 }))
+  await fixture.mirrorAll(4)
+  deepEqual(bytes(log.batches), Buffer.concat([oldest, ...source.batches]))
+  await fixture.engine.stop()
+})

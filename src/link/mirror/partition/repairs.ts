@@ -5,8 +5,8 @@
  */
 
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import type { MirrorLog, MirrorLogState } from '../../ports/index.ts'
-import type { BothCopies } from './compare-batches.ts'
+import type { MirrorLog } from '../../ports/index.ts'
+import { type BothCopies, endOfBatchesBelow, queryBounds } from './compare-batches.ts'
 import { findDivergencePoint } from './divergence-point.ts'
 import type { EpochLedger } from './epoch-ledger.ts'
 import type { IncidentKind } from './partition-metrics.ts'
@@ -72,12 +72,14 @@ async function firstBatchOffset(copies: BothCopies, earliest: number): Promise<n
 
 /**
  * Local compaction may have removed older values in favor of records that are now truncated. The source may still have
- * those values, so the whole log is then truncated and mirrored again.
+ * those values, so all that it still has is then truncated and mirrored again.
  */
-function untilComplete({ cleanedOffset = 0, logStartOffset }: MirrorLogState, offset: number) {
+async function untilComplete(copies: BothCopies, offset: number) {
+  const { cleanedOffset = 0 } = copies.log.state()
   if (cleanedOffset <= offset) return { offset, why: '' }
   const why = `: the logs diverge at offset ${offset}, and the mirror was compacted up to ${cleanedOffset}`
-  return { offset: logStartOffset, why }
+  const { earliest } = await queryBounds(copies)
+  return { offset: await endOfBatchesBelow(copies.log, Math.min(offset, earliest)), why }
 }
 
 /**
@@ -95,7 +97,7 @@ export async function truncateToSource(
   if (found === undefined) return undefined
   if (typeof found === 'string') return { refused: `${reason}; nothing was truncated, because ${found}` }
   const { verified } = found
-  const { offset, why } = untilComplete(log.state(), found.offset)
+  const { offset, why } = await untilComplete(copies, found.offset)
   const truncated =
     `${reason}; the mirror's offsets ${offset} to ${logEndOffset - 1} (${logEndOffset - offset}) were truncated${why}` +
     (verified
