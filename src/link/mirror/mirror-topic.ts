@@ -8,7 +8,7 @@ import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
-import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import type { StateJournal } from '../state/state-journal.ts'
 import { withHistory } from '../state/transition.ts'
@@ -129,8 +129,9 @@ export class MirrorTopic {
   }
 
   #meterTraffic(): void {
-    const { settings, clock } = this.#options
-    const isForwarded = settings().forwardsProduce ? (id: bigint) => isForwardedBy(this.topicId, id) : undefined
+    const { desired, record, settings, clock } = this.#options
+    const key = forwardingKeyOf(desired.mirror(record.linkId, record.mirrorTopic) ?? record)
+    const isForwarded = settings().forwardsProduce ? (id: bigint) => isForwardedBy(key, id) : undefined
     for (const metrics of this.#metrics) metrics.meterTraffic(isForwarded, clock.monotonicMs())
   }
 
