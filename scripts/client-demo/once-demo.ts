@@ -1,5 +1,6 @@
 /**
- * Mirrors a transactional and a compacted topic into Apache Kafka through its client port, promotes and compares them.
+ * Mirrors a transactional, a compacted and an old topic into Apache Kafka through its client port, promotes them, and
+ * compares their records and searches by time.
  */
 import { DemoError } from '../../src/demo/demo-error.ts'
 import { type DemoStage, unexpectedEnd } from '../../src/demo/demo-stage.ts'
@@ -7,6 +8,12 @@ import { caughtUp, interrupted, stopMirror } from '../../src/demo/mirror-steps.t
 import type { NodeProcess } from '../../src/demo/node-process.ts'
 import { countText, secondsText } from '../../src/demo/number-text.ts'
 import { assertHoldsExactly, readCommitted } from '../../test/support/client-mode/committed-records.ts'
+import {
+  HISTORY_START,
+  SMALL_SEGMENTS,
+  searchHistory,
+  writeHistory,
+} from '../../test/support/client-mode/late-history.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import { JavaDriver } from '../../test/support/java/driver.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
@@ -19,7 +26,8 @@ import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
 const LINK = 'west'
 const TRANSACTIONAL = 'orders'
 const COMPACTED = 'customers'
-const TOPICS = [TRANSACTIONAL, COMPACTED]
+const OLD = 'clicks'
+const TOPICS = [TRANSACTIONAL, COMPACTED, OLD]
 const PARTITIONS = 4
 const TRANSACTIONS = 12
 const RECORDS_PER_TRANSACTION = 1000
@@ -55,7 +63,7 @@ async function deploy(stage: DemoStage, opened: Opened): Promise<Deployment> {
   await kafkaJars(version)
   const [source, destination, driver] = await opened.all<[KafkaCluster, KafkaCluster, JavaDriver]>([
     KafkaCluster.start({ version, properties: eagerCleaner }),
-    KafkaCluster.start({ version }),
+    KafkaCluster.start({ version, properties: SMALL_SEGMENTS }),
     JavaDriver.start({ version }),
   ])
   stage.signal.throwIfAborted()
@@ -79,7 +87,9 @@ async function migrate(stage: DemoStage, deployment: Deployment): Promise<{ reco
   const { source, destination, node } = deployment
   const say = (text: string) => stage.io.err(`${text}\n`)
   say(`a Lockstep node without a disk is a client of the destination cluster (${destination.bootstrap})`)
-  await Promise.all([writeTransactional(source), writeCompacted(source)])
+  await source.createTopic(OLD)
+  const [times] = await Promise.all([writeHistory(source, OLD), writeTransactional(source), writeCompacted(source)])
+  say(`${OLD} starts at offset ${countText(HISTORY_START)}, and holds six days of records in several segments`)
   say(`${TRANSACTIONAL} has aborted transactions and starts at offset ${START_OFFSET}; ${COMPACTED} is compacted`)
   for (const topic of TOPICS) await node.admin.createMirror(LINK, topic)
   for (const topic of TOPICS) {
@@ -89,7 +99,14 @@ async function migrate(stage: DemoStage, deployment: Deployment): Promise<{ reco
     await caughtUp(stage, mirror, endOffsets)
     await stopMirror(stage, mirror, 'promote')
   }
-  say("both topics are mirrored and promoted; comparing with Kafka's Java consumer at both isolation levels")
+  say("the topics are mirrored and promoted; comparing with Kafka's Java consumer at both isolation levels")
+  const [expected, found] = await Promise.all([
+    searchHistory(source, OLD, times),
+    searchHistory(destination, OLD, times),
+  ])
+  if (String(found) !== String(expected))
+    throw new DemoError(`searches by time in ${OLD} return the offsets ${found}, but ${expected} at the source`)
+  say(`${times.length} searches by time in ${OLD} return the source's offsets, from ${found[0]} to ${found.at(-1)}`)
   const total = { records: 0, offsets: 0 }
   for (const topic of TOPICS) {
     const committed = await readCommitted(source, topic)

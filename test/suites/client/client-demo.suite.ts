@@ -11,12 +11,13 @@ const play = (...options: string[]) =>
     timeoutMs: 240_000,
   })
 
-test('mirrors, promotes and compares a transactional and a compacted topic', {
+test('mirrors, promotes and compares a transactional, a compacted and an old topic', {
   skip: skipWithout('java'),
 }, async () => {
   const { status, stdout, stderr } = await play('--once')
   strictEqual(status, 0, `${stdout}\n${stderr}`)
-  match(stdout, /^7,\d{3} committed records in [\d,]+ offsets, .*: every record is at its source offset\n$/)
+  match(stdout, /^29,\d{3} committed records in [\d,]+ offsets, .*: every record is at its source offset\n$/)
+  match(stderr, /13 searches by time in clicks return the source's offsets, from 1000 to 22999/)
 })
 
 test('refuses options that it does not have', async () => {

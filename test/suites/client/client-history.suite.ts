@@ -164,7 +164,7 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       found.every(offset => offset >= 0 && offset < 3),
       `${found}`,
     )
-    match((await cli('mirror failover marked --link west --dry-run')).text, /markers have filled.*kafka-go/)
+    match((await cli('mirror promote marked --link west --dry-run')).text, /markers have filled.*kafka-go/)
 
     // A later marker in the same segment makes the earlier ones unnecessary.
     await there.produce('marked', { generate: { count: 2 }, transaction: { id: 'marked', end: 'commit' } })
