@@ -108,7 +108,7 @@ spec:
               topologyKey: kubernetes.io/hostname
       containers:
         - name: lockstep
-          image: lockstep:0.3.0
+          image: lockstep:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
