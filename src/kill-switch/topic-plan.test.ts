@@ -30,6 +30,15 @@ test('stopped replicas are removed, and a lagging replica is added back after th
   deepEqual([plan()?.inSync, plan()?.replicas], [[[2]], [[2, 1]]])
 })
 
+test('a topic in its retry window only leaves the nodes', () => {
+  const stopped = { ...mirror, state: 'STOPPED', retryWindow: { plan: '[[1,2,3]]', sinceMs: 0 } } as const
+  const left = plan({ mirror: stopped, configs: new Map([['retention.ms', '-1']]) })
+  deepEqual([left?.replicas, left?.configs.size, left?.holdsSourceProducers], [[[2, 1]], 0, false])
+  const topic = topicLedBy(2)
+  const moved = { ...topic, partitions: topic.partitions.map(of => ({ ...of, replicaNodes: [1, 2, 3] })) }
+  equal(plan({ mirror: stopped, configs: new Map(), topic: moved }), undefined)
+})
+
 test('retention is restored only if it is known, wanted and unchanged by the operator', () => {
   const retention = (facts: Partial<TopicFacts>) => plan(facts)?.configs.get('retention.ms')
   equal(retention({}), '5000')

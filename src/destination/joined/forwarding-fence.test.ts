@@ -92,6 +92,22 @@ test("its configs are restored, and an operator's ACLs outlast it", async () => 
   equal(cluster.acls.length, 3)
 })
 
+test("a kept partition is unfenced on the nodes, and its later move leaves the operator's configs alone", async () => {
+  const { cluster, fence, change, commandsOf, handOver, leader, isFenced } = await fixture()
+  await change('forwarding')
+  const plan = fence.plan(topicId)
+  const keptPartitions = new Set([0])
+  await handOver({ keptPartitions })
+  deepEqual([leader(), isFenced()], [1001, false])
+  deepEqual(await commandsOf(() => fence.unstage({ topicId, plan, keptPartitions })), [])
+  cluster.configs.set('orders', { 'retention.ms': '5' })
+  await fence.unstage({ topicId, plan })
+  deepEqual(
+    [cluster.topics.get('orders')?.[0]?.replicas, cluster.configs.get('orders')],
+    [[1, 2], { 'retention.ms': '5' }],
+  )
+})
+
 test('a broker becomes the leader only after it has applied the removal of the fence', async () => {
   const { state, clock, change, handOver, leader, isFenced } = await fixture()
   await change('forwarding')

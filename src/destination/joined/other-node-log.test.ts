@@ -6,11 +6,13 @@ import { CrashingProcess } from '../../link/fakes/crashing-process.ts'
 import { batchAt } from '../../link/fakes/engine-fixture.ts'
 import { FakeMirrorLog, FakePartition } from '../../link/fakes/fake-mirror-log.ts'
 import { MirrorLogConflict } from '../../link/ports/index.ts'
+import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
+import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
 import { MirrorLogService } from './mirror-log-service.ts'
 import type { LogRequest } from './node-log-calls.ts'
-import { NodeLogs, OtherNodeLog } from './other-node-log.ts'
+import { hasOlderReplica, NodeLogs, OtherNodeLog } from './other-node-log.ts'
 
 const topicId = randomUuid()
 
@@ -37,7 +39,7 @@ function fixture() {
   })
   const call: NodeLogs['call'] = (node, request) => logs.call(node, request)
   const open = (leaderEpoch = 5) => OtherNodeLog.open({ topicId, partition: 0, leader: 1002, leaderEpoch, call })
-  return { partition, state, open, sent }
+  return { partition, state, open, sent, call }
 }
 
 test('it reports the forwarded producers that can retry, which a leader of release 0.3.0 does not', async () => {
@@ -50,6 +52,17 @@ test('it reports the forwarded producers that can retry, which a leader of relea
   const call = async () => ({ state: log.state(), producers })
   const older = await OtherNodeLog.open({ topicId, partition: 0, leader: 1002, leaderEpoch: 5, call })
   strictEqual(older.retryingProducerIds(), undefined)
+})
+
+test('a standby confirms its release, and one of release 0.3.0 rejects the probe because it does not lead', async () => {
+  const { state, call } = fixture()
+  state.gone = true
+  const cluster = new FakeJoinedCluster([javaBroker(1), lockstepBroker(1001), lockstepBroker(1002)])
+  cluster.addTopic('orders', [[1001, 1002, 1]])
+  const node = { image: cluster.controller.image, brokerId: 1001 }
+  strictEqual(await hasOlderReplica({ ...node, call }, fakeId('orders')), false)
+  const older: typeof call = (id, request) => call(id, { ...request, operation: { kind: 'state' } })
+  strictEqual(await hasOlderReplica({ ...node, call: older }, fakeId('orders')), true)
 })
 
 test('it is looked at and read as if it were here', async () => {

@@ -55,7 +55,7 @@ test('each partition stays on the nodes until its producers have written five ba
     ],
   )
   for (const text of [row?.warnings?.join() ?? '', reason()])
-    match(text, /Lockstep nodes lead 'orders' for up to 300 s/)
+    match(text, /Lockstep nodes lead .?orders.? for up to 300 s/)
   write(0, 1, 2, 3, 4, 5)
   write(1, 1, 2, 3, 4)
   await wait(2)

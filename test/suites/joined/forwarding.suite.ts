@@ -36,6 +36,7 @@ const DENY: Acl = ['TOPIC', GUARDED, 'LITERAL', 'User:*', '*', 'WRITE', 'DENY']
 const ONE_RECORD = { partition: 0, records: [{ key: 'single', value: '0' }] }
 /** The source's producer ids could collide with the destination's, and would then get reset markers. */
 const DIRECT_RECORD = { ...ONE_RECORD, idempotent: false }
+const NOTICE = /Lockstep nodes lead .?migrated.? for up to 300 s/
 const WINDOW_KEY = 'mirror.produce.forwarding.retry.window.ms'
 
 const skip = skipWithout('java', 'python', 'go')
@@ -241,7 +242,9 @@ proof('a cutover that is rolled back resumes forwarding', async () => {
 
 proof('the producers run through a cutover, and the topic gets its configs back', async () => {
   await beginCutover()
-  equal((await cutoverIn('COMPLETED')).stranded_records, 0)
+  const { stranded_records: stranded, warnings } = await cutoverIn('COMPLETED')
+  equal(stranded, 0)
+  match(warnings.join(), NOTICE)
   await load.check()
   await assertRetriesAreRecognized(MIGRATED)
   const { 'compression.type': compression, 'max.message.bytes': limit } = await configsAtBroker(MIGRATED)
@@ -250,7 +253,7 @@ proof('the producers run through a cutover, and the topic gets its configs back'
 })
 
 proof('the nodes lead a partition until its last producer can no longer retry, also if the leader dies', async () => {
-  match(JSON.stringify(await site.link.describe(MIGRATED)), /Lockstep nodes lead 'migrated' for up to 300 s/)
+  match(JSON.stringify(await site.link.describe(MIGRATED)), NOTICE)
   const { node } = await leadingNode(MIGRATED)
   await node.kill()
   await assertRetriesAreRecognized(MIGRATED)

@@ -41,6 +41,7 @@ import {
   type UnmirroredTopic,
   unmirroredTopics,
 } from '../mirrors/topics-left-behind.ts'
+import { retryWindowWarnings } from '../stop/retry-window.ts'
 import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
 import {
@@ -191,7 +192,11 @@ export class Cutovers implements CutoversApi {
       writeBlock: isClaim && this.#blocks.isUnreadable(linkId) ? 'UNKNOWN' : known,
       blockedTopics: blockedTopicsOf(cutover),
       deniedTopics: blockedTopicsOf({ ...cutover, blocks: cutover.blocks.filter(({ createsDeny }) => !createsDeny) }),
-      warnings: [...cutover.warnings, ...blockWarnings(cutover, leftover)],
+      warnings: [
+        ...cutover.warnings,
+        ...blockWarnings(cutover, leftover),
+        ...retryWindowWarnings(this.#context, linkId),
+      ],
       waitingFor: this.#waitingFor.get(linkId),
     }
   }

@@ -7,6 +7,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
 import { listed } from '../../../core/listed.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -25,14 +26,16 @@ const NOTICE = /; Lockstep nodes lead [^;]*/
 export const isInRetryWindow = ({ state, retryWindow }: MirrorRecord): boolean =>
   state === 'STOPPED' && retryWindow !== undefined
 
-function windowMsOf({ desired }: Pick<Context, 'desired'>, { linkId }: MirrorId): number {
+function windowMsOf({ desired }: Pick<Context, 'desired'>, linkId: Uuid): number {
   const link = desired.link(linkId)
   return link ? new LinkConfigs(link.configs).must(RETRY_WINDOW_KEY) : 0
 }
 
 /** The partitions that the nodes must keep when this mirror stops. */
 export async function partitionsToKeep(context: Context, record: MirrorRecord): Promise<ReadonlySet<number>> {
-  return record.fence === 'forwarding' && windowMsOf(context, record) > 0 ? await retried(context, record) : new Set()
+  return record.fence === 'forwarding' && windowMsOf(context, record.linkId) > 0
+    ? await retried(context, record)
+    : new Set()
 }
 
 async function retried({ admin }: Context, record: MirrorRecord): Promise<ReadonlySet<number>> {
@@ -40,9 +43,17 @@ async function retried({ admin }: Context, record: MirrorRecord): Promise<Readon
   return new Set(await admin().handOver.retriedPartitions?.(record.topicId, partitions, forwardingKeyOf(record)))
 }
 
-export const retryWindowNotice = (context: Pick<Context, 'desired'>, record: MirrorRecord): string =>
-  `Lockstep nodes lead '${record.mirrorTopic}' for up to ${Math.ceil(windowMsOf(context, record) / 1000)} s after the stop, ` +
-  'to recognize the retries of forwarded producers. Keep a node running until the Kafka brokers lead it'
+export const retryWindowNotice = (context: Pick<Context, 'desired'>, linkId: Uuid, topics: readonly string[]): string =>
+  `Lockstep nodes lead ${listed(topics)} for up to ${Math.ceil(windowMsOf(context, linkId) / 1000)} s after the stop, ` +
+  'to recognize the retries of forwarded producers. Keep a node running until the Kafka brokers have taken over'
+
+/** The notice for the link's mirrors that are in their retry window now, if any. */
+export function retryWindowWarnings(context: Pick<Context, 'desired'>, linkId: Uuid): string[] {
+  const topics = context.desired
+    .mirrorsOf(linkId)
+    .flatMap(record => (isInRetryWindow(record) ? record.mirrorTopic : []))
+  return topics.length > 0 ? [retryWindowNotice(context, linkId, topics)] : []
+}
 
 /**
  * Moves the partitions that no retry can reach to the Kafka brokers, and all of them from `latestMs` on. The window is
@@ -60,7 +71,7 @@ export function advanceRetryWindow(
     const { topicId, mirrorTopic: topic, retryWindow } = record
     // Another link is making the topic a mirror again, and needs the nodes to lead it.
     const isReclaimed = [...desired.mirrorsOfTopic(topicId)].some(({ state }) => state !== 'STOPPED')
-    const isExpired = clock.nowMs() >= retryWindow.sinceMs + windowMsOf(context, record)
+    const isExpired = clock.nowMs() >= retryWindow.sinceMs + windowMsOf(context, record.linkId)
     const pending = isReclaimed || isExpired ? new Set<number>() : await retried(context, record)
     const awaited = clock.nowMs() < latestMs ? [...pending] : []
     // A partition that was added since the stop has no plan. It is evicted like any other once the window has ended.
@@ -81,7 +92,7 @@ export function advanceRetryWindow(
 }
 
 /** Ends the windows of a link that is being deleted, whose records hold them. Resolves to warnings. */
-export async function endRetryWindows(context: QueuedContext, linkId: MirrorId['linkId']): Promise<string[]> {
+export async function endRetryWindows(context: QueuedContext, linkId: Uuid): Promise<string[]> {
   const { desired, clock } = context
   const latestMs = clock.nowMs() + DELETION_WAIT_MS
   const cutShort = await mapAll(desired.mirrorsOf(linkId).filter(isInRetryWindow), async record => {

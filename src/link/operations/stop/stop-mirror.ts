@@ -72,7 +72,7 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
 
   await phase.begin('record STOPPED')
   const retryWindow = keptPartitions.size > 0 ? { plan, sinceMs: context.clock.nowMs() } : undefined
-  const notices = retryWindow ? [retryWindowNotice(context, context.changes.current(id))] : []
+  const notices = retryWindow ? [retryWindowNotice(context, id.linkId, [id.mirrorTopic])] : []
   const warnings = [...new Set([...handOver.warnings, ...noticed, ...notices])]
   const suffix = warnings.length === 0 ? '' : `; ${warnings.join('; ')}`
   const record = await context.changes.transition(
