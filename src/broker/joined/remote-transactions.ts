@@ -2,10 +2,10 @@
  * Verifies transactional records with their coordinator, which is a Kafka broker (KIP-890). A joined node needs this
  * while it leads a promoted topic, in the retry window of its forwarded producers.
  */
-import type { Connections } from '../../client/shared-requests.ts'
 import { type PartitionSet, partitionKey } from '../../coordinator/transactions/transaction-metadata.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { AddPartitionsToTxnApi } from '../../protocol/messages/24-add-partitions-to-txn.ts'
+import type { BrokerConnections } from '../../replica/broker-connections.ts'
 
 export interface RemoteVerification {
   /** The broker id of the coordinator, or -1. */
@@ -20,7 +20,7 @@ export interface RemoteVerification {
 
 /** Resolves to the error code of each partition, by its key. Never rejects. */
 export async function verifyRemotely(
-  brokers: Connections,
+  brokers: Pick<BrokerConnections, 'to'>,
   { coordinator, partitions, ...transaction }: RemoteVerification,
 ): Promise<ReadonlyMap<string, number>> {
   // A partition without a result is not verified, and the producer retries its batch.

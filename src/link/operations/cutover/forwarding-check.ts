@@ -3,6 +3,7 @@ import { unwritableOf } from '../../../core/cluster-metadata.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { MirrorView } from '../../api/engine-api.ts'
+import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'
 import { grantHint } from '../../remote/topics/grant-hint.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
 
@@ -20,7 +21,15 @@ export async function checkForwarding(link: CutoverLink, mirrors: Mirrors): Prom
     ...risks.map(risk => finding('WARNING', 'destination', risk)),
     ...warningAbout(unwritable, UNWRITABLE),
     ...checkTraffic(mirrors),
+    ...checkRetryWindow(link),
   ]
+}
+
+function checkRetryWindow({ destination, configs }: CutoverLink): Finding[] {
+  const seconds = Math.ceil(configs.must(RETRY_WINDOW_KEY) / 1000)
+  if (!destination.fence?.forwarding || seconds === 0) return []
+  const text = `Keep the link and a node for up to ${seconds} s after the cutover. Only nodes recognize the retries of forwarded producers.`
+  return [finding('INFO', 'destination', text)]
 }
 
 /** The latest direct write comes first, because a report may show only its first findings. */
