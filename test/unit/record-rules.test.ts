@@ -13,7 +13,7 @@ const committed = [at(0), at(2)]
 
 function viewOf(records: readonly SeenRecord[], end: number): PartitionView {
   const read = { start: 0, end, records }
-  return { committed: read, uncommitted: read, configs: {} }
+  return { committed: read, uncommitted: read, searches: [], newest: { offset: -1, timestamp: -1 }, configs: {} }
 }
 
 function problemsOf(records: readonly SeenRecord[], { end = 4, librdkafka = records } = {}): string {

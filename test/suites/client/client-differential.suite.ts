@@ -9,11 +9,13 @@ import { mapBounded } from '../../../src/core/bounded-work.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { type ClientFixture, diagnosing, startClientFixture } from '../../support/client-mode/client-fixture.ts'
 import { readTopicsInPython } from '../../support/clients/confluent.ts'
+import { compareAgedTopics } from '../../support/differential/aged-topics.ts'
 import { clientHistory } from '../../support/differential/client-history.ts'
 import { isRepair, type Observation } from '../../support/differential/compare.ts'
 import { roundCount } from '../../support/differential/history.ts'
+import { withOffsetRules } from '../../support/differential/offset-rules.ts'
 import { recordRules } from '../../support/differential/record-rules.ts'
-import { cleaner, createLinks, forgetfulSource, roundMsMin } from '../../support/differential/settings.ts'
+import { createLinks, eagerLogs, forgetfulSource, hasFaults, roundMsMin } from '../../support/differential/settings.ts'
 import { firstOpenOffset } from '../../support/differential/topic-run.ts'
 import { Wave, type WaveOptions } from '../../support/differential/wave.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -33,41 +35,48 @@ const GAP_FILLS = [
   ['markers', 'markers'],
   ['transactions', 'transactions'],
 ] as const
+const fillsOf = (first: number) => GAP_FILLS[Math.floor(first / WAVE_SIZE) % GAP_FILLS.length] ?? GAP_FILLS[0]
 
 /** The source rejects a transaction whose first batch takes longer than this to verify, and waves are large. */
 const sourceProperties = { ...forgetfulSource, 'producer.id.expiration.ms': '3000' }
 /** The destination soon applies retention, and forgets a producer whose last record is old. */
 const destinationProperties = {
-  ...cleaner,
-  'log.initial.task.delay.ms': '0',
-  'log.retention.check.interval.ms': '3000',
+  ...eagerLogs,
   'producer.id.expiration.check.interval.ms': '1000',
 }
 /** The cleaner never reaches the active segment, so such a mirror must have every record of the source. */
 const ONE_SEGMENT = { 'segment.ms': String(Number.MAX_SAFE_INTEGER) }
 
 let fixture: ClientFixture
-let nodes: readonly LockstepNode[] = []
+let nodes: readonly [LockstepNode, LockstepNode]
 const diagnosed = diagnosing(() => fixture)
 
 describe('client mode keeps every committed record at its offset', { skip: skipWithout('java', 'python') }, () => {
   before(async () => {
     fixture = await startClientFixture({ sourceProperties, destinationProperties })
+    nodes = await startNodes(fillsOf(seed))
+    await prepare(nodes[0])
   })
   after(() => fixture?.close())
+
+  test(
+    'aged topics have the searches, offsets, lag, retention and compaction of their sources',
+    diagnosed(() =>
+      compareAgedTopics({ node: nodes[0], sides: { source: fixture.there, mirror: fixture.here } }, 'records'),
+    ),
+  )
 
   for (let index = 0; index * WAVE_SIZE < count; index++) {
     const first = seed + index * WAVE_SIZE
     const seeds = Array.from({ length: Math.min(WAVE_SIZE, seed + count - first) }, (_, more) => first + more)
-    const fills = GAP_FILLS[Math.floor(first / WAVE_SIZE) % GAP_FILLS.length] ?? GAP_FILLS[0]
+    const fills = fillsOf(first)
     test(`in ${seeds.length} histories from seed ${first}, with ${fills.join(' and ')} in offset gaps`, t =>
       diagnosed(async () => {
-        await Promise.all(nodes.map(node => node.stop()))
-        const start = (fill: string) => fixture.startNode({ 'lockstep.client.gap.fill': fill })
-        const pair = await Promise.all([start(fills[0]), start(fills[1])])
-        nodes = pair
-        if (index === 0) await prepare(pair[0])
-        await runWave(t, pair, seeds)
+        if (index > 0) {
+          await Promise.all(nodes.map(node => node.stop()))
+          nodes = await startNodes(fills)
+        }
+        await runWave(t, nodes, seeds)
       })())
   }
 
@@ -82,6 +91,13 @@ describe('client mode keeps every committed record at its offset', { skip: skipW
   )
 })
 
+function startNodes(fills: readonly [string, string]): Promise<[LockstepNode, LockstepNode]> {
+  // Retention overtakes paused mirrors, which then need consent for visible fillers.
+  const start = (fill: string) =>
+    fixture.startNode({ 'lockstep.client.gap.fill': fill, 'lockstep.client.accept.fillers': 'true' })
+  return Promise.all([start(fills[0]), start(fills[1])])
+}
+
 async function prepare(node: LockstepNode): Promise<void> {
   const { source, there } = fixture
   await createLinks(node, source.bootstrap, { 'metadata.max.age.ms': '1000' })
@@ -93,7 +109,13 @@ async function prepare(node: LockstepNode): Promise<void> {
 
 async function runWave(t: TestContext, pair: readonly [LockstepNode, LockstepNode], seeds: number[]): Promise<void> {
   const sides = { source: fixture.there, mirror: fixture.here }
-  const options = { node: pair[0], sides, rules: recordRules, mirrorConfigs: ONE_SEGMENT, readOthers }
+  const options = {
+    node: pair[0],
+    sides,
+    rules: withOffsetRules(recordRules, 'records'),
+    mirrorConfigs: ONE_SEGMENT,
+    readOthers,
+  }
   const wave = new Wave({ ...options, parallelCreations: 40 }, seeds.map(clientHistory))
   const random = seededRandom(seeds[0] ?? seed)
   const [restarted, killed] = random() < 0.5 ? pair : [pair[1], pair[0]]
@@ -104,7 +126,7 @@ async function runWave(t: TestContext, pair: readonly [LockstepNode, LockstepNod
   ])
   await wave.create()
   for (let round = 0; round < roundCount; round++) {
-    await wave.playRound(round, faults.get(round) ?? (() => delay(roundMsMin)))
+    await wave.playRound(round, (hasFaults && faults.get(round)) || (() => delay(roundMsMin)))
     if (round === 0 || round === 7) await wave.caughtUp(run => firstOpenOffset(run.ledger) ?? run.lastOffset + 1)
   }
   await wave.stop()

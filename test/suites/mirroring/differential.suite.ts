@@ -8,10 +8,11 @@ import { ok } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
+import { compareAgedTopics } from '../../support/differential/aged-topics.ts'
 import { hasFailed, keepsDeletedKeys } from '../../support/differential/compare.ts'
-import { randomHistory, roundCount } from '../../support/differential/history.ts'
+import { historyWithBacklog, roundCount } from '../../support/differential/history.ts'
 import { knownCases } from '../../support/differential/known-cases.ts'
-import { cleaner, createLinks, forgetfulSource, roundMsMin } from '../../support/differential/settings.ts'
+import { createLinks, eagerLogs, forgetfulSource, hasFaults, roundMsMin } from '../../support/differential/settings.ts'
 import { Wave } from '../../support/differential/wave.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
 import { skipWithout } from '../../support/requirements.ts'
@@ -27,11 +28,15 @@ let fixture: MirrorFixture
 
 before(async () => {
   if (skip !== false) return
-  const destination = startDestination(chosenDestination(), cleaner)
+  const destination = startDestination(chosenDestination(), eagerLogs)
   fixture = await startMirrorFixture(sourceVersion(), { properties: forgetfulSource, destination })
   await createLinks(fixture.node, fixture.cluster.bootstrap)
 })
 after(() => fixture?.close())
+
+test('aged topics have the searches, offsets, lag, retention and compaction of their sources', { skip }, () =>
+  compareAgedTopics(fixture, 'batches'),
+)
 
 test('markers and tombstones that the source removes during a pause are repaired and reported', { skip }, async () => {
   const wave = new Wave(fixture, knownCases)
@@ -54,18 +59,18 @@ test('markers and tombstones that the source removes during a pause are repaired
 test(`every difference has an incident in ${count} random histories from seed ${seed}`, { skip }, async t => {
   const wave = new Wave(
     fixture,
-    Array.from({ length: count }, (_, index) => randomHistory(seed + index)),
+    Array.from({ length: count }, (_, index) => historyWithBacklog(seed + index)),
   )
   const random = seededRandom(seed)
   const someRound = () => 2 + integerBelow(roundCount - 3, random)
-  const [sourceKill, throttled, ...nodeKills] = [someRound(), someRound(), someRound(), someRound()]
+  const [sourceKill, throttled, ...nodeKills] = hasFaults ? Array.from({ length: 4 }, someRound) : []
   const setQuota = (bytesPerSecond?: number) =>
     fixture.sides.source.call('history-step', { op: 'quota', bytesPerSecond })
   await wave.create()
   for (let round = 0; round < roundCount; round++) {
     if (round === throttled) await setQuota(100 * count)
     await wave.playRound(round, () => (nodeKills.includes(round) ? fixture.node.crash() : delay(roundMsMin)))
-    if (round === throttled + 1) await setQuota()
+    if (round - 1 === throttled) await setQuota()
     if (round === 0) await wave.caughtUp()
     if (round !== sourceKill) continue
     await fixture.cluster.node(1).kill()

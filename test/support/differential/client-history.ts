@@ -2,7 +2,7 @@
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'
-import { type History, type RecordShape, randomHistory, randomStep, type Step } from './history.ts'
+import { backlog, type History, type RecordShape, randomHistory, randomStep, type Step } from './history.ts'
 
 const HOUR_MS = 3_600_000
 const YEAR_MS = 365 * 24 * HOUR_MS
@@ -31,8 +31,12 @@ export function clientHistory(seed: number): History {
   const sometimes = (chance: number, step: Step) => (random() < chance ? [step] : [])
   // Without a lag, the cleaner would soon remove the records that have no key.
   const lagMs = pick([0, 0, 0, HOUR_MS], random)
+  const startOffset = pick(START_OFFSETS, random)
+  const hasBacklog = seed % 2 === 1
   return {
     ...history,
+    // Such a mirror has several segments, so its cleaner runs if the topic is compacted.
+    compactsMirror: history.compactsMirror || hasBacklog,
     configs: {
       ...history.configs,
       'cleanup.policy': 'delete',
@@ -42,7 +46,7 @@ export function clientHistory(seed: number): History {
       'min.compaction.lag.ms': String(lagMs),
     },
     prelude: [
-      ...sometimes(0.35, { op: 'start-at', offset: pick(START_OFFSETS, random) }),
+      ...(hasBacklog ? backlog(startOffset, 3000) : sometimes(0.35, { op: 'start-at', offset: startOffset })),
       ...someSteps(4).map(vary),
       { op: 'configure', configs: { 'cleanup.policy': history.configs['cleanup.policy'] ?? 'delete' } },
       ...someSteps(6).map(vary),

@@ -15,10 +15,19 @@ interface Read {
   readonly records: readonly SeenRecord[]
 }
 
+/** A result of ListOffsets. Both members are -1 if there is none. */
+export interface Found {
+  readonly offset: number
+  readonly timestamp: number
+}
+
 /** What Kafka's Java clients see of a partition. */
 export interface PartitionView {
   readonly committed: Read
   readonly uncommitted: Read
+  readonly searches: readonly (Found & { readonly time: number })[]
+  /** The result for the largest timestamp. */
+  readonly newest: Found
   readonly configs: Readonly<Record<string, string>>
   readonly group?: { readonly offset: number; readonly metadata: string }
 }
@@ -53,8 +62,24 @@ export const namesOffset = ({ events }: Observation, kind: string, offset: numbe
     .flatMap(({ event, reason }) => (event === kind ? [...reason.matchAll(/offsets (\d+) to (\d+)/g)] : []))
     .some(([, from, to]) => Number(from) <= offset && offset <= Number(to))
 
-const sourceStart = ({ source, run, partition }: Observation): number =>
+export const sourceStart = ({ source, run, partition }: Observation): number =>
   Math.max(source.uncommitted.start, partition === 0 ? run.deletedBelow : 0)
+
+/** The other values of `retention.bytes` in these tests are too large to delete anything. */
+const limitsBytes = ({ configs }: PartitionView): boolean =>
+  configs['retention.bytes'] !== '-1' && Number(configs['retention.bytes']) < 2 ** 20
+
+/** A stopped mirror applies retention to its own segments, which are not those of the source. */
+export const appliesRetention = ({ mirror, isStopped }: Observation): boolean =>
+  isStopped &&
+  mirror.configs['cleanup.policy'] !== 'compact' &&
+  (mirror.configs['retention.ms'] !== '-1' || limitsBytes(mirror))
+
+/** The stopped mirror's retention has deleted this record, and was entitled to. */
+export const hasExpired = (seen: Observation, offset: number, timestamp: number): boolean =>
+  appliesRetention(seen) &&
+  offset < seen.mirror.uncommitted.start &&
+  (limitsBytes(seen.mirror) || timestamp < Date.now() - Number(seen.mirror.configs['retention.ms']))
 
 export const isRepair = ({ headers }: SeenRecord): boolean => headers.some(([name]) => name === 'lockstep.repair')
 
@@ -110,10 +135,10 @@ const mirroredEnd = (seen: Observation): number =>
 
 function* missingRecords(seen: Observation): Generator<string> {
   const { source, mirror, run } = seen
-  for (const [offset, { key, value, transaction }] of run.ledger) {
+  for (const [offset, { key, value, timestamp, transaction }] of run.ledger) {
     const [there, here] = [at(source.uncommitted, offset), at(mirror.uncommitted, offset)]
     if (there && here && !isDeepStrictEqual(there, here)) yield `the records at ${offset} differ`
-    if (here || offset >= mirroredEnd(seen)) continue
+    if (here || offset >= mirroredEnd(seen) || hasExpired(seen, offset, timestamp)) continue
     const isAborted =
       transaction.outcome === 'aborted' || (offset < sourceStart(seen) && namesOffset(seen, 'lost_marker', offset))
     const isCleanable =
@@ -145,8 +170,9 @@ function* hiddenRecords(seen: Observation): Generator<string> {
 
 export function* keyDifferences(seen: Observation): Generator<string> {
   const { source, mirror } = seen
+  const start = Math.max(sourceStart(seen), appliesRetention(seen) ? mirror.uncommitted.start : 0)
   const valuesOf = ({ records }: Read) =>
-    new Map(records.filter(({ offset }) => offset >= sourceStart(seen)).map(({ key, value }) => [key, value]))
+    new Map(records.filter(({ offset }) => offset >= start).map(({ key, value }) => [key, value]))
   const [there, here] = [valuesOf(source.committed), valuesOf(mirror.committed)]
   for (const key of new Set([...there.keys(), ...here.keys()])) {
     if (key === null) continue

@@ -42,6 +42,8 @@ export type Step =
   | { readonly op: 'configure'; readonly configs: Configs }
   /** Waits until the markers of all transactions are in the log. */
   | { readonly op: 'await-markers' }
+  /** Waits until the cleaner has left one record for each key. */
+  | { readonly op: 'await-cleaner' }
   /** Writes another key until the cleaner has removed the record at this offset. */
   | { readonly op: 'expire'; readonly offset: number }
 
@@ -57,6 +59,8 @@ export interface History {
   readonly configs: Configs
   /** The mirror's own cleaner runs as well. */
   readonly compactsMirror: boolean
+  /** In place of the wave's configs for a mirror. */
+  readonly mirrorConfigs?: Configs
   /** Played before the mirror is created. */
   readonly prelude?: readonly Step[]
   readonly rounds: readonly Round[]
@@ -65,6 +69,8 @@ export interface History {
 }
 
 export const roundCount = 14
+
+const DAY_MS = 86_400_000
 
 export const compacted = { 'cleanup.policy': 'compact', 'delete.retention.ms': '100' }
 
@@ -94,6 +100,34 @@ export function randomHistory(seed: number): History {
     compactsMirror: policy === 'compact' && random() < 0.3,
     rounds,
     ending: pick(['promote', 'promote', 'failover', 'failover', 'failover-behind'], random),
+  }
+}
+
+/** `ageMsOf` takes the index of a key. */
+export const agedWrite = (keys: readonly string[], ageMsOf: (index: number) => number, paddingBytes = 0): Write => ({
+  op: 'write',
+  keys,
+  shapes: keys.map((_, index) => ({ headers: [], timestampShiftMs: -ageMsOf(index), paddingBytes, isKeyless: false })),
+})
+
+/** A start above offset 0, and a batch for each of the last six days. Client mode merges batches without padding. */
+export const backlog = (startOffset: number, paddingBytes = 0): Step[] => [
+  { op: 'start-at', offset: startOffset },
+  ...[6, 5, 4, 3, 2, 1].map(days => agedWrite([`k${days}`, `old-${days}`], () => days * DAY_MS, paddingBytes)),
+]
+
+/** A random history after a backlog, each batch of which has its own segment in both clusters. */
+export function historyWithBacklog(seed: number): History {
+  const history = randomHistory(seed)
+  return {
+    ...history,
+    // DeleteRecords needs this policy.
+    configs: { ...history.configs, 'cleanup.policy': 'delete' },
+    ...(!history.compactsMirror && { mirrorConfigs: { 'segment.ms': String(DAY_MS / 2) } }),
+    prelude: [
+      ...backlog(1 + ((seed * 77) % 1000)),
+      { op: 'configure', configs: { 'cleanup.policy': history.configs['cleanup.policy'] ?? 'delete' } },
+    ],
   }
 }
 

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ClientRecord } from '../clients/client-record.ts'
 import {
+  hasExpired,
   isBehind,
   isRepair,
   isRightRepair,
@@ -16,6 +17,7 @@ import {
   type SeenRecord,
   syncDifferences,
 } from './compare.ts'
+import { isStartHeldBack } from './offset-rules.ts'
 import { firstOpenOffset } from './topic-run.ts'
 
 export const recordRules: Rules = { violations, differences }
@@ -70,17 +72,12 @@ function* differences(seen: Observation): Generator<string> {
   const isUnreadable = firstOpenOffset(seen.ledger) !== undefined && source.committed.start === source.committed.end
   if (end < source.committed.end && !isUnreadable)
     yield `the mirror ends at ${end}, the source at ${source.committed.end}`
-  if (!isStopped && run.history.retention === 'synced' && start < Math.min(end, source.committed.start))
+  const followsStart = !isStopped && run.history.retention === 'synced' && !isStartHeldBack(seen, 'records')
+  if (followsStart && start < Math.min(end, source.committed.start))
     yield `the mirror starts at ${start}, the source at ${source.committed.start}`
-  if (isStopped && !hasRetention(seen)) yield* keyDifferences(seen)
+  if (isStopped) yield* keyDifferences(seen)
   if (isPromoted) yield* syncDifferences(seen)
 }
-
-/** Kafka applies the mirror's own retention only once it has stopped. */
-const hasRetention = ({ mirror: { configs }, isStopped }: Observation): boolean =>
-  isStopped &&
-  configs['cleanup.policy'] !== 'compact' &&
-  (configs['retention.ms'] !== '-1' || Number(configs['retention.bytes']) < 1024 * 1024)
 
 function* missingRecords(seen: Observation): Generator<string> {
   const { source, mirror, run, ledger } = seen
@@ -89,11 +86,11 @@ function* missingRecords(seen: Observation): Generator<string> {
   // That marker can take the offset of a record that the mirror had not reached, or that an open transaction held back.
   const isHeldBack = (firstOpenOffset(ledger) ?? Infinity) < mirror.committed.end
   const end = mirror.committed.end - (seen.isStopped && (isBehind(seen) || isHeldBack) ? 1 : 0)
-  for (const [offset, { key, value, transaction }] of ledger) {
+  for (const [offset, { key, value, timestamp, transaction }] of ledger) {
     if (transaction.outcome !== 'committed' || offset >= end) continue
     const [original, copy] = [there.get(offset), here.get(offset)]
     if (original && copy && !isDeepStrictEqual(original, copy)) yield `the records at ${offset} differ`
-    if (copy || (hasRetention(seen) && offset < mirror.committed.start)) continue
+    if (copy || hasExpired(seen, offset, timestamp)) continue
     const isCleanable =
       run.policy.includes('compact') && (key === null || value === null || isSuperseded(ledger, offset, key))
     const isDeleted =

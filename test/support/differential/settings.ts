@@ -5,12 +5,15 @@ import { MirrorLink } from '../scenarios/mirror-link.ts'
 /** Segments roll, and producers and tombstones expire, by the broker's clock. No assertion depends on this. */
 export const roundMsMin = 700
 
-export const cleaner = { 'log.cleaner.backoff.ms': '200', 'log.cleaner.dedupe.buffer.size': '2097152' }
+/** The short forms leave out restarts, kills and quotas, whose waits take most of the time. */
+export const hasFaults = process.env['LOCKSTEP_WITHOUT_FAULTS'] !== '1'
+
+const cleaner = { 'log.cleaner.backoff.ms': '200', 'log.cleaner.dedupe.buffer.size': '2097152' }
+/** Retention and the cleaner run within a second. */
+export const eagerLogs = { ...cleaner, 'log.initial.task.delay.ms': '0', 'log.retention.check.interval.ms': '1000' }
 export const forgetfulSource = {
-  ...cleaner,
+  ...eagerLogs,
   'log.index.size.max.bytes': '4096',
-  'log.initial.task.delay.ms': '0',
-  'log.retention.check.interval.ms': '1000',
   'producer.id.expiration.ms': '500',
   'producer.id.expiration.check.interval.ms': '300',
   'quota.window.num': '2',

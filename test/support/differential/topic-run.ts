@@ -1,5 +1,5 @@
 /** Plays the steps of one history at the source, and keeps a ledger of what the source acknowledged. */
-import { ok } from 'node:assert/strict'
+import { ok, strictEqual } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
@@ -22,10 +22,25 @@ interface Written extends ClientRecord {
 /** The acknowledged records of a partition by offset, ascending. */
 export type Ledger = ReadonlyMap<number, Written>
 
+/** Of the records that `start-at` writes and deletes. No other record is older. */
+export const START_TIMESTAMP = 1
+
+const SEARCHES_PER_PARTITION = 12
+
 const plain: RecordShape = { headers: [], timestampShiftMs: 0, paddingBytes: 0, isKeyless: false }
 
 export const firstOpenOffset = (ledger: Ledger): number | undefined =>
   ledger.entries().find(([, one]) => one.transaction.outcome === 'open')?.[0]
+
+/** The times to search for: before all records, at and just after some of them, and after all. */
+export function searchTimes(ledger: Ledger): number[] {
+  const times = [...new Set(ledger.values().map(({ timestamp }) => timestamp))].sort((a, b) => a - b)
+  const stride = Math.ceil(times.length / SEARCHES_PER_PARTITION)
+  const sample = times.filter((_, index) => index % stride === 0).map((time, index) => time + (index % 2))
+  return [START_TIMESTAMP, ...sample, ...times.slice(-1)]
+    .map(time => Math.max(time, START_TIMESTAMP + 1))
+    .concat(times.slice(-1).map(time => time + 1))
+}
 
 export class TopicRun {
   readonly history: History
@@ -75,7 +90,7 @@ export class TopicRun {
       case 'add-partition':
         return await this.#source.createPartitions(topic, this.ledgers.push(new Map()))
       case 'start-at': {
-        const generate = { count: step.offset, valueBytes: 0 }
+        const generate = { count: step.offset, valueBytes: 0, timestamp: START_TIMESTAMP, timestampStep: 0 }
         await this.#source.produce(topic, { partition, codec: 'lz4', idempotent: false, generate })
         return await this.#source.deleteRecords(topic, { [partition]: step.offset })
       }
@@ -89,6 +104,11 @@ export class TopicRun {
           const { partitions } = await this.#source.describe(topic)
           ok(partitions.every(({ lastStable, highWatermark }) => lastStable === highWatermark))
         })
+      case 'await-cleaner': {
+        const keyCount = new Set(this.ledger.values().map(({ key }) => key)).size
+        const isClean = async () => strictEqual((await this.#source.consume(topic))[0]?.records.length, keyCount)
+        return await eventually(isClean, { intervalMs: 1000 })
+      }
       case 'expire':
         return await eventually(() => this.#expire(step.offset), { intervalMs: 200 })
     }
@@ -116,7 +136,7 @@ export class TopicRun {
       key: shape.isKeyless && this.policy === 'delete' ? null : key.replace(/^-/, ''),
       value: key.startsWith('-') ? null : value + padding,
       headers: shape.headers,
-      timestamp: Math.max(1, Date.now() + shape.timestampShiftMs),
+      timestamp: Math.max(START_TIMESTAMP, Date.now() + shape.timestampShiftMs),
     }
   }
 

@@ -16,13 +16,16 @@ import {
   type Rules,
 } from './compare.ts'
 import type { History } from './history.ts'
-import { TopicRun } from './topic-run.ts'
+import { withOffsetRules } from './offset-rules.ts'
+import { searchTimes, TopicRun } from './topic-run.ts'
 
 const parallel = 48
 const eagerCleaning = { 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' }
 
 export interface WaveOptions extends Pick<MirrorFixture, 'node' | 'sides'> {
   readonly rules?: Rules
+  /** Shortens the values that are compared. */
+  readonly valueChars?: number
   readonly parallelCreations?: number
   /** Of the mirrors whose history does not ask for compaction. */
   readonly mirrorConfigs?: Readonly<Record<string, string>>
@@ -52,7 +55,10 @@ export class Wave {
     await this.#each(run => run.play(run.history.prelude ?? []))
     const { mirrorConfigs, parallelCreations = 8 } = this.#options
     await mapBounded(this.#runs, parallelCreations, ({ history }) =>
-      this.#link(history.retention).mirror(history.topic, history.compactsMirror ? eagerCleaning : mirrorConfigs),
+      this.#link(history.retention).mirror(
+        history.topic,
+        history.mirrorConfigs ?? (history.compactsMirror ? eagerCleaning : mirrorConfigs),
+      ),
     )
   }
 
@@ -96,7 +102,7 @@ export class Wave {
   }
 
   async compare({ isStopped }: { isStopped: boolean }): Promise<void> {
-    const { violations, differences } = this.#options.rules ?? batchRules
+    const { violations, differences } = this.#options.rules ?? withOffsetRules(batchRules, 'batches')
     let unsettled = this.#runs.filter(({ history }) => !this.failures.has(history.topic))
     const differing = new Error('some mirrors differ from their sources')
     const settle = async () => {
@@ -117,8 +123,12 @@ export class Wave {
 
   async #observe(runs: readonly TopicRun[], isStopped: boolean): Promise<Observation[]> {
     const topics = runs.map(({ history }) => history.topic)
+    const times = runs.flatMap(({ history, ledgers }) =>
+      ledgers.map((ledger, partition) => [`${history.topic}-${partition}`, searchTimes(ledger)]),
+    )
+    const request = { topics, times: Object.fromEntries(times), valueChars: this.#options.valueChars }
     const view = (side: 'source' | 'mirror') =>
-      this.#options.sides[side].call<Record<string, PartitionView>>('history-view', { topics })
+      this.#options.sides[side].call<Record<string, PartitionView>>('history-view', request)
     const others = this.#options.readOthers?.(topics)
     const [sources, mirrors, readsOf] = await Promise.all([view('source'), view('mirror'), others])
     const byTopic = await mapBounded(runs, 8, async run => {

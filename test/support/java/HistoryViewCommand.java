@@ -9,14 +9,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * args: {bootstrap, topics}. Returns a PartitionView (test/support/differential/compare.ts) by
- * TOPIC-PARTITION. A topic's group has its name.
+ * args: {bootstrap, topics, times: {TOPIC-PARTITION: [ms]}, valueChars?}. Returns a PartitionView
+ * (test/support/differential/compare.ts) by TOPIC-PARTITION. A topic's group has its name.
  */
 public final class HistoryViewCommand implements Command {
     @Override
@@ -39,7 +40,35 @@ public final class HistoryViewCommand implements Command {
             if (found != null) view.putObject("group").put("offset", found.offset()).put("metadata", found.metadata());
         }
         for (String level : List.of("committed", "uncommitted")) read(args, partitions, level, views);
+        search(args, partitions, views);
         return views;
+    }
+
+    /** A request can name a partition only once, so request N carries the Nth time of every partition. */
+    private static void search(JsonNode args, List<TopicPartition> partitions, ObjectNode views) throws Exception {
+        Map<TopicPartition, OffsetSpec> specs = new HashMap<>();
+        for (TopicPartition partition : partitions) specs.put(partition, OffsetSpec.maxTimestamp());
+        Clients.admin(args).listOffsets(specs).all().get().forEach((partition, found) -> {
+            ObjectNode view = (ObjectNode) views.get(partition.toString());
+            view.putObject("newest").put("offset", found.offset()).put("timestamp", found.timestamp());
+            view.putArray("searches");
+        });
+        for (int index = 0; !specs.isEmpty(); index++) {
+            Map<TopicPartition, Long> times = new HashMap<>();
+            for (TopicPartition partition : partitions) {
+                JsonNode time = args.get("times").path(partition.toString()).path(index);
+                if (time.isNumber()) times.put(partition, time.asLong());
+            }
+            specs.clear();
+            times.forEach((partition, time) -> specs.put(partition, OffsetSpec.forTimestamp(time)));
+            Clients.admin(args).listOffsets(specs).all().get().forEach((partition, found) ->
+                ((ObjectNode) views.get(partition.toString())).withArray("searches").addObject()
+                    .put("time", times.get(partition)).put("offset", found.offset()).put("timestamp", found.timestamp()));
+        }
+    }
+
+    private static String shortened(String value, int chars) {
+        return value == null || value.length() <= chars ? value : value.substring(0, chars);
     }
 
     private static void read(JsonNode args, List<TopicPartition> partitions, String level, ObjectNode views) {
@@ -61,7 +90,8 @@ public final class HistoryViewCommand implements Command {
                 for (var record : consumer.poll(Duration.ofMillis(100))) {
                     lastProgress = System.nanoTime();
                     var headers = reads.get(new TopicPartition(record.topic(), record.partition())).withArray("records").addObject()
-                        .put("offset", record.offset()).put("key", record.key()).put("value", record.value())
+                        .put("offset", record.offset()).put("key", record.key())
+                        .put("value", shortened(record.value(), args.path("valueChars").asInt(Integer.MAX_VALUE)))
                         .put("timestamp", record.timestamp()).putArray("headers");
                     for (var header : record.headers()) headers.addArray().add(header.key()).add(ConsumeCommand.text(header.value()));
                 }
