@@ -86,6 +86,16 @@ export interface BoundedRead extends ClientPlace {
   readonly lastOffset: number
 }
 
+/** A read of topics of one partition, each from its log start offset to at least its last offset. */
+export interface TopicsRead extends ClientPlace {
+  readonly isolation: Isolation
+  readonly lastOffsets: Readonly<Record<string, number>>
+}
+
+export type RecordsByTopic = Readonly<Record<string, readonly Omit<PlacedRecord, 'partition'>[]>>
+
+export type TopicsReader = (request: TopicsRead) => Promise<RecordsByTopic>
+
 /** By partition, then by offset. */
 export function inOrder(records: readonly PlacedRecord[]): PlacedRecord[] {
   return [...records].sort((left, right) => left.partition - right.partition || left.offset - right.offset)

@@ -1,10 +1,8 @@
 // confluent-kafka for Python (librdkafka) as reader and writer, in a venv of its own; used by the client suite.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { cached } from '../cache.ts'
 import { runTool } from '../child-process.ts'
 import {
   type ClientPlace,
@@ -18,19 +16,15 @@ import {
 } from './client-record.ts'
 import { librdkafkaProperties } from './client-security.ts'
 import type { Follower, Following, Seen } from './follower.ts'
+import { pythonWith } from './python-environment.ts'
 
-const version = '2.16.2'
+export const CONFLUENT_VERSION = '2.16.2'
 const script = fileURLToPath(new URL('confluent_client.py', import.meta.url))
 
 /** Path of a Python that has confluent-kafka with these extras; makes the venv the first time. */
-export async function python(extras: readonly string[] = []): Promise<string> {
-  const requirement = `confluent-kafka${extras.length > 0 ? `[${extras}]` : ''}==${version}`
-  const build = async (folder: string) => {
-    await run('python3', ['-m', 'venv', folder])
-    await run(join(folder, 'bin/python'), ['-m', 'pip', 'install', '-q', requirement])
-  }
-  const name = ['python/confluent-kafka', version, ...extras].join('-')
-  return join(await cached(name, build, { relocatable: false }), 'bin/python')
+export function python(extras: readonly string[] = []): Promise<string> {
+  const requirement = `confluent-kafka${extras.length > 0 ? `[${extras}]` : ''}==${CONFLUENT_VERSION}`
+  return pythonWith(['confluent-kafka', CONFLUENT_VERSION, ...extras].join('-'), requirement)
 }
 
 async function run(command: string, args: readonly string[], input = ''): Promise<string> {

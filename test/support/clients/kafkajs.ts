@@ -1,7 +1,15 @@
 // KafkaJS as writer, with and without transactions, and as reader that follows topics in a group; used by suites of
 // clients.
-import { CompressionTypes, type EachMessagePayload, Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs'
-import type { BoundedRead, ClientWriter, TransactionalWriter } from './client-record.ts'
+import {
+  CompressionTypes,
+  type EachMessagePayload,
+  Kafka,
+  type KafkaConfig,
+  type KafkaMessage,
+  logLevel,
+  Partitioners,
+} from 'kafkajs'
+import type { BoundedRead, ClientWriter, RecordsByTopic, TopicsReader, TransactionalWriter } from './client-record.ts'
 import { kafkaJsOptions } from './client-security.ts'
 import type { Follower, Following, Seen } from './follower.ts'
 import './kafkajs-timers.ts'
@@ -94,34 +102,45 @@ export async function readTopicsByPattern(of: {
   return seen
 }
 
-export async function readWithKafkaJs({
-  bootstrap,
-  auth,
-  topic,
-  isolation,
-  lastOffset,
-}: BoundedRead): Promise<string[]> {
+export const readTopicsWithKafkaJs: TopicsReader = async ({ bootstrap, auth, isolation, lastOffsets }) => {
+  const topics = Object.keys(lastOffsets)
   const consumer = retryingKafkaJs(bootstrap, kafkaJsOptions(auth)).consumer({
-    groupId: `${topic}-${isolation}`,
+    groupId: `${topics[0]}-${isolation}`,
     readUncommitted: isolation === 'read_uncommitted',
     maxWaitTimeInMs: 100,
   })
-  const seen: string[] = []
+  const records: Record<string, RecordsByTopic[string][number][]> = {}
+  const unfinished = new Set(topics)
   await consumer.connect()
   try {
-    await consumer.subscribe({ topic, fromBeginning: true })
+    await consumer.subscribe({ topics, fromBeginning: true })
     await new Promise<void>((resolve, reject) => {
       consumer.on(consumer.events.CRASH, ({ payload }) => reject(payload.error))
-      const eachMessage = async ({ message: { offset, key, value } }: EachMessagePayload) => {
-        seen.push(`${offset} ${key} ${value}`)
-        if (Number(offset) >= lastOffset) resolve()
+      const eachMessage = async ({ topic, message }: EachMessagePayload) => {
+        records[topic] ??= []
+        records[topic].push(recordOf(message))
+        if (Number(message.offset) >= (lastOffsets[topic] ?? 0)) unfinished.delete(topic)
+        if (unfinished.size === 0) resolve()
       }
       consumer.run({ eachMessage, autoCommit: false }).catch(reject)
     })
   } finally {
     await consumer.disconnect()
   }
-  return seen
+  return records
+}
+
+const recordOf = ({ offset, timestamp, key, value, headers = {} }: KafkaMessage): RecordsByTopic[string][number] => ({
+  offset: Number(offset),
+  timestamp: Number(timestamp),
+  key: key?.toString() ?? null,
+  value: value?.toString() ?? null,
+  headers: Object.entries(headers).map(([name, content]) => [name, content?.toString() ?? null]),
+})
+
+export async function readWithKafkaJs({ topic, lastOffset, ...request }: BoundedRead): Promise<string[]> {
+  const records = await readTopicsWithKafkaJs({ ...request, lastOffsets: { [topic]: lastOffset } })
+  return (records[topic] ?? []).map(({ offset, key, value }) => `${offset} ${key} ${value}`)
 }
 
 /** Reads on until it is closed, or until its consumer crashes and does not start again by itself. */
