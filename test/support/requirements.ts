@@ -2,6 +2,7 @@
  * What the suites need beside Node, and whether this machine has it; used by the runner's summary and by the suites.
  */
 import { spawnSync } from 'node:child_process'
+import { globSync } from 'node:fs'
 
 /** True when a missing tool must fail the suites instead of skipping them (set in CI). */
 export const requireEverything = process.env['LOCKSTEP_REQUIRE_ALL'] === '1'
@@ -44,6 +45,10 @@ export const chromiumCommand = (): string => {
 
 const hasChromium = (): boolean => CHROMIUMS.some(startsHere)
 
+/** Debian keeps PostgreSQL's server programs off the PATH. */
+export const postgresCommand = (name: string): string =>
+  globSync(`/usr/lib/postgresql/*/bin/${name}`).sort().at(-1) ?? name
+
 const tools = {
   java: {
     has: hasJava,
@@ -81,6 +86,10 @@ const tools = {
   promtool: {
     has: hasPromtool,
     what: 'the alerts as Prometheus judges them: promtool is not on the PATH',
+  },
+  postgres: {
+    has: () => runs(postgresCommand('initdb'), ['--version']),
+    what: "Debezium: PostgreSQL's initdb is neither on the PATH nor in /usr/lib/postgresql",
   },
   chromium: { has: hasChromium, what: 'the web UI in a browser: chromium is not on the PATH' },
 } as const

@@ -42,7 +42,10 @@ export interface ConnectWorker {
   readonly close: () => Promise<void>
 }
 
-export async function startConnectWorker({ bootstrap, auth }: ClientPlace): Promise<ConnectWorker> {
+export async function startConnectWorker(
+  { bootstrap, auth }: ClientPlace,
+  properties: Readonly<Record<string, string>> = {},
+): Promise<ConnectWorker> {
   const folder = await mkdtemp(join(tmpdir(), 'lockstep-connect-'))
   const file = join(folder, 'worker.properties')
   const listeners = `http://127.0.0.1:${(await freePorts(1))[0]}`
@@ -50,7 +53,7 @@ export async function startConnectWorker({ bootstrap, auth }: ClientPlace): Prom
     Object.entries(javaProperties(auth)).map(([name, value]) => [prefix + name, value]),
   )
   const addresses = { 'bootstrap.servers': bootstrap, listeners }
-  await writeProperties(file, { ...WORKER_PROPERTIES, ...addresses, ...Object.fromEntries(security) })
+  await writeProperties(file, { ...WORKER_PROPERTIES, ...addresses, ...Object.fromEntries(security), ...properties })
   const jars = [await kafkaJars(VERSION), await fileConnectorJars(VERSION)].map(jars => join(jars, '*'))
   const jvm = [
     '-Xmx256m',
