@@ -38,8 +38,16 @@ let link: MirrorLink
 /** It does not sync retention. */
 let independent: MirrorLink
 
+function present<T>(value: T | null | undefined): T {
+  ok(value !== undefined && value !== null)
+  return value
+}
+
+const partitionOf = async (side: TopicSide, topic: string, partition = 0) =>
+  present((await side.describe(topic)).partitions[partition])
+
 const offsetsOf = async (side: TopicSide, topic: string, partition = 0): Promise<[number, number]> => {
-  const { logStart, highWatermark } = (await side.describe(topic)).partitions[partition]
+  const { logStart, highWatermark } = await partitionOf(side, topic, partition)
   return [logStart, highWatermark]
 }
 
@@ -82,9 +90,10 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       JavaDriver.start({ version }),
     ])
     destination = cluster
-    ;[there, here] = [source, destination].map(
-      one => new TopicSide(driver, { bootstrap: one.bootstrap, dataDirectory: one.node(1).dataDirectory }),
-    )
+    const sideOf = (one: KafkaCluster) =>
+      new TopicSide(driver, { bootstrap: one.bootstrap, dataDirectory: one.node(1).dataDirectory })
+    there = sideOf(source)
+    here = sideOf(destination)
     node = await opened.add(
       LockstepNode.start({
         clusterId: destination.clusterId,
@@ -111,14 +120,14 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     const times = await writeHistory(there, 'late')
     await link.mirror('late')
     await caughtUp('late')
-    const [{ leader }] = (await here.describe('late')).partitions
+    const { leader } = await partitionOf(here, 'late')
     const { dataDirectory } = destination.node(leader)
     const segments = await new TopicSide(here.driver, { ...here, dataDirectory }).files('late', 0, ['.log'])
     ok(segments.length > 3, `${segments}`)
     const expected = await searchHistory(there, 'late', times)
     deepStrictEqual(await searchHistory(here, 'late', times), expected)
     const [promoted] = await link.must('promote', ['late'])
-    deepStrictEqual(promoted.warnings ?? [], [])
+    deepStrictEqual(present(promoted).warnings ?? [], [])
     await link.waitForStatus('late', 'STOPPED')
     deepStrictEqual(await searchHistory(here, 'late', times), expected)
     deepStrictEqual(await offsetsOf(here, 'late'), await offsetsOf(there, 'late'))
@@ -135,7 +144,7 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       ok(logStart > HISTORY_START + 10_000, `the log starts at ${logStart}`)
       return logStart
     }, WAIT)
-    const [[firstKept]] = await there.offsetsForTimes('kept', 0, [Date.now() - 3 * DAY_MS])
+    const [firstKept = -1] = await searchHistory(there, 'kept', [Date.now() - 3 * DAY_MS])
     ok(start <= firstKept, `${start} is above the first offset within the retention, ${firstKept}`)
     strictEqual((await verifyMirrors(node, 'archive', ['kept'])).outcome, 'EQUAL')
 
@@ -154,10 +163,10 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     await link.mirror('marked')
     await caughtUp('marked')
     await there.deleteRecords('marked', { 0: HISTORY_START })
-    await there.produce('marked', { generate: { count: 1, timestamp: times.at(-1) } })
+    await there.produce('marked', { generate: { count: 1, timestamp: present(times.at(-1)) } })
     await caughtUp('marked')
     // The log start offset follows after the append.
-    await there.produce('marked', { generate: { count: 1, timestamp: times.at(-1) } })
+    await there.produce('marked', { generate: { count: 1, timestamp: present(times.at(-1)) } })
     await caughtUp('marked')
     const found = await searchHistory(here, 'marked', times)
     ok(
@@ -187,11 +196,11 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     strictEqual((await searchHistory(here, 'hidden', times)).at(-1), -1)
     await eventually(async () => match((await healthOf('hidden')).text, /TIME_SEARCH_FAILS.*kafka-reassign/), WAIT)
 
-    const [{ leader }] = (await here.describe('hidden')).partitions
+    const { leader } = await partitionOf(here, 'hidden')
     await here.call('admin-cluster', { op: 'reassign', partitions: { 'hidden-0': [3 - leader] } })
     await eventually(async () => strictEqual((await healthOf('hidden')).text, ''), WAIT)
-    const { records } = (await here.consume('hidden'))[0]
-    strictEqual(records[0][0], HISTORY_START)
+    const { records } = present((await here.consume('hidden'))[0])
+    strictEqual(records[0]?.[0], HISTORY_START)
     const expected = times.map(time => records.find(([, timestamp]) => timestamp >= time)?.[0])
     deepStrictEqual(await searchHistory(here, 'hidden', times), expected)
   })
@@ -205,7 +214,7 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     await caughtUp('overtaken')
     const overtake = async () => {
       const { last } = await there.produce('overtaken', { generate: { count: 3000, valueBytes: 1 } })
-      await there.deleteRecords('overtaken', { 0: last[0] - 9 })
+      await there.deleteRecords('overtaken', { 0: present(last[0]) - 9 })
     }
     const received: string[] = []
     const consumer = retryingKafkaJs(here.bootstrap).consumer({ groupId: 'reader', maxWaitTimeInMs: 200 })
@@ -251,11 +260,11 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       await own.waitForStatus('active', 'LINK_PAUSED')
       if (partition > 0) await there.createPartitions('active', partition + 1)
       const { last } = await there.produce('active', { partition, batch: 10, generate: { count: 100 } })
-      await there.deleteRecords('active', { [partition]: last[partition] })
+      await there.deleteRecords('active', { [partition]: present(last[partition]) })
       await own.alter({ 'cluster.link.paused': 'false' })
       const failed = await eventually(() => own.waitForStatus('active', 'FAILED'), WAIT)
-      match(failed.reason, /running consumers would receive.*--accept-fillers/)
-      strictEqual(failed.mirror_lags[partition].lag, 100)
+      match(failed.reason ?? '', /running consumers would receive.*--accept-fillers/)
+      strictEqual(failed.mirror_lags[partition]?.lag, 100)
     }
     for (const [partition, untouched] of [
       [0, 10],
@@ -278,11 +287,12 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     const generate = { count: gap, valueBytes: 0 }
     await there.produce('gap', { generate, codec: 'zstd', transaction: { id: 'gap', end: 'abort' } })
     await eventually(async () => {
-      const [{ lag, reason }] = (await independent.describe('gap')).mirror_lags
+      const { lag, reason } = present((await independent.describe('gap')).mirror_lags[0])
       match(reason ?? '', /filling offsets/)
-      ok(lag > gap / 2, `the lag is ${lag}`)
+      ok(present(lag) > gap / 2, `the lag is ${lag}`)
     }, WAIT)
-    const [{ partitions }] = await independent.must('failover', ['gap'])
-    strictEqual(partitions[0].last_known_lag, gap + 2 - partitions[0].stop_offset)
+    const [row] = await independent.must('failover', ['gap'])
+    const stopped = present(row?.partitions?.[0])
+    strictEqual(stopped.last_known_lag, gap + 2 - present(stopped.stop_offset))
   })
 })

@@ -49,6 +49,7 @@ export interface AlterMirrorRow {
   readonly error_message: string | null
   readonly open_transactions?: number
   readonly warnings?: readonly string[]
+  readonly partitions?: readonly { readonly stop_offset: number | null; readonly last_known_lag: number | null }[]
   readonly messages_truncated?: number | null
   readonly partition_level_truncation_data?: readonly {
     readonly partition_id: number
