@@ -40,6 +40,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'failback/failback-joined': { tests: /a source is lost under load/ },
   'failback/joined-restore': { tests: /a topic of Java brokers is cut/ },
   'failback/joined-reverse': { without: /killed at which step/ },
+  'failover/applications': { tests: /^joined mode/ },
   'failover/cutover': { without: /SYNCED only while/ },
   'failover/degraded-handover': {
     without: /death of the coordinator|a node and a broker are down|after the kill switch/,
@@ -85,6 +86,7 @@ export const ROTATING: readonly string[] = [
   'conformance/conformance-others',
   'failback/failback-from-joined',
   'failback/failback-to-joined',
+  'failback/joined-retry-window',
   'failback/remote-groups',
   'failover/migration-full',
   'failover/promote-joined',
