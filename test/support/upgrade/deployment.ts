@@ -153,8 +153,9 @@ export class Deployment {
     const { source, destination } = this.#sides
     await eventually(async () => {
       const { data } = (await node.rest.call('GET', '/links/-/mirrors')) as { data: MirrorData[] }
+      const own = data.filter(mirror => mirror.link_name in STATUSES)
       deepStrictEqual(
-        Object.fromEntries(data.map(mirror => [mirror.mirror_topic_name, mirror.mirror_status])),
+        Object.fromEntries(own.map(mirror => [mirror.mirror_topic_name, mirror.mirror_status])),
         STATUS_BY_TOPIC,
       )
     })

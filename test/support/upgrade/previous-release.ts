@@ -4,10 +4,12 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { cached, repositoryRoot } from '../cache.ts'
+import type { LockstepNode } from '../lockstep-process.ts'
 
 export const RELEASES = {
   '0.1.0': '361a86f400a95b5548d34772f0cfc0ac6c74fa6b',
   '0.2.0': 'a277404911fab962f42b5d0afacedcc4ac1b4c78',
+  '0.3.0': '506358f9abbae7d9510d0632d9181bd40906b44c',
 } as const
 export type Release = keyof typeof RELEASES
 
@@ -31,4 +33,10 @@ export function previousRelease(release: Release = '0.1.0'): Promise<string> {
     await rm(archive)
     await run('npm', ['ci', '--omit=dev', '--ignore-scripts'], { cwd: folder })
   })
+}
+
+/** Starts a stopped node with this version. */
+export async function startUpgraded(node: LockstepNode): Promise<void> {
+  node.root = repositoryRoot
+  await node.start()
 }

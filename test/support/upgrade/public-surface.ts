@@ -1,11 +1,14 @@
 // Lists what users of a version can rely on, one line per item, so that two versions can be compared as sets.
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type CommandRow, longName, type OptionRow, takesValue } from '../../../src/cli/command-row.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
 
-/** Commands and flags, and the names in the reference pages that are generated from the code. */
+const EXPORTS = 'src/admin/index.ts'
+
+/** Commands and flags, the package's exports, and the names in the reference pages that are generated from the code. */
 export async function declaredSurface(root: string): Promise<string[]> {
   const load = (path: string) => import(pathToFileURL(join(root, path)).href)
   const { COMMANDS, GLOBAL_OPTIONS } = await load('src/cli/command-table.ts')
@@ -16,6 +19,14 @@ export async function declaredSurface(root: string): Promise<string[]> {
   for (const page of ['node-properties', 'link-properties', 'metrics', 'errors']) {
     const text = await readFile(join(root, `docs/generated/${page}.md`), 'utf8')
     for (const [, name] of text.matchAll(/^\| `([^`]+)`/gm)) items.push(`${page} ${name}`)
+  }
+  // Release 0.1.0 exported nothing.
+  if (existsSync(join(root, EXPORTS))) {
+    const text = await readFile(join(root, EXPORTS), 'utf8')
+    for (const [, names = ''] of text.matchAll(/^export (?:type )?\{([^}]*)\}/gm))
+      for (const [name] of names.matchAll(/\w+(?=\s*(?:,|$))/g)) items.push(`export ${name}`)
+    const { AdminClient } = await load(EXPORTS)
+    items.push(...Object.getOwnPropertyNames(AdminClient.prototype).map(name => `AdminClient ${name}`))
   }
   return items
 }
