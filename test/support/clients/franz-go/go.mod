@@ -1,4 +1,4 @@
-module franz-go-reader
+module franz-go-producer
 
 go 1.26.0
 
