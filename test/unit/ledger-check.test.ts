@@ -15,9 +15,9 @@ test('a lost record and a wrong offset are found', () => {
   }
 })
 
-test('only an idempotent producer may be acknowledged with an offset that has no record', () => {
+test('no producer may be acknowledged with an offset that has no record', () => {
   const retried = [{ name: 'a', number: 0, offset: 7 }]
-  deepEqual([missingRecords(idempotent, retried, logOf(0)), missingRecords(plain, retried, logOf(0))], [[], retried])
+  for (const spec of [plain, idempotent]) deepEqual(missingRecords(spec, retried, logOf(0)), retried)
 })
 
 test('a duplicate, a gap and a swap are found', () => {
