@@ -152,6 +152,12 @@ export class ForwardingLoad {
       const child = await startProcess(command, [...args, JSON.stringify(plan)])
       await opened.add(Promise.resolve({ close: child.kill }))
       running.push({ plan, child })
+      // A JVM that starts beside the other clients gets so little CPU time that its first records can take minutes.
+      if (name === 'java' && clients.length > 1)
+        await eventually(async () => {
+          const lines = await readFile(ledger, 'utf8')
+          for (const { name: producer } of plan.producers) ok(lines.includes(`${producer} `), child.output())
+        })
     }
     return new ForwardingLoad(options, running)
   }
