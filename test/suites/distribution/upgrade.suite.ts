@@ -1,7 +1,7 @@
 /** This version opens what each release stored, works beside it, and keeps its public surface. */
 import { deepStrictEqual, doesNotMatch, ok, rejects } from 'node:assert/strict'
 import { join } from 'node:path'
-import { describe, test } from 'node:test'
+import { test } from 'node:test'
 import { repositoryRoot } from '../../support/cache.ts'
 import { eventually } from '../../support/eventually.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
@@ -27,37 +27,34 @@ import { assertRegexRollback, regexFilters } from '../../support/upgrade/regex-r
 /** Client mode, produce forwarding and REGEX filters came with 0.3.0. */
 const isBeforeFormat3 = (release: Release): boolean => release === '0.1.0' || release === '0.2.0'
 
-// The tests share nothing, and spend most of their time waiting for restarts. The longest ones come first.
-describe('upgrades', { skip: skipWithoutHistory(), concurrency: 2 }, () => {
-  for (const release of (Object.keys(RELEASES) as Release[]).reverse()) {
-    const scenario = (name: string, run: (opened: Opened, root: string) => Promise<void>, ...tools: Tool[]) =>
-      test(name, { skip: skipWithout(...tools) }, async t => {
-        const opened = new Opened()
-        t.after(() => opened.close())
-        await run(opened, await previousRelease(release))
-      })
+for (const release of (Object.keys(RELEASES) as Release[]).reverse()) {
+  const scenario = (name: string, run: (opened: Opened, root: string) => Promise<void>, ...tools: Tool[]) =>
+    test(name, { skip: skipWithoutHistory() || skipWithout(...tools) }, async t => {
+      const opened = new Opened()
+      t.after(() => opened.close())
+      await run(opened, await previousRelease(release))
+    })
 
+  scenario(
+    `two joined nodes are upgraded from ${release} one after the other`,
+    (opened, root) => assertJoinedUpgrade(opened, root, release),
+    'java',
+  )
+  if (isBeforeFormat3(release)) {
+    scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
+  } else {
     scenario(
-      `two joined nodes are upgraded from ${release} one after the other`,
-      (opened, root) => assertJoinedUpgrade(opened, root, release),
+      `two nodes in client mode are upgraded from ${release} one after the other`,
+      assertClientModeUpgrade,
       'java',
     )
-    if (isBeforeFormat3(release)) {
-      scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
-    } else {
-      scenario(
-        `two nodes in client mode are upgraded from ${release} one after the other`,
-        assertClientModeUpgrade,
-        'java',
-      )
-      scenario(`peers are upgraded from ${release}, with forwarded producers, users and a tail`, assertPeersUpgrade)
-    }
-    scenario(`a standalone node is upgraded from ${release} after kill -9`, assertStandaloneUpgrade)
-    scenario(`every command, flag, property, metric, error and export of ${release} still exists`, (_, root) =>
-      assertSurfaceKept(root, release),
-    )
+    scenario(`peers are upgraded from ${release}, with forwarded producers, users and a tail`, assertPeersUpgrade)
   }
-})
+  scenario(`a standalone node is upgraded from ${release} after kill -9`, assertStandaloneUpgrade)
+  scenario(`every command, flag, property, metric, error and export of ${release} still exists`, (_, root) =>
+    assertSurfaceKept(root, release),
+  )
+}
 
 async function assertSurfaceKept(root: string, release: Release): Promise<void> {
   const released = await declaredSurface(root)
