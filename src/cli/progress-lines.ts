@@ -5,7 +5,7 @@
 
 import { control } from './printable-terminal.ts'
 import type { Terminal } from './terminal.ts'
-import { singleLine, truncateText } from './text-width.ts'
+import { singleLine, truncateText, wrapText } from './text-width.ts'
 
 export interface ProgressLine {
   readonly name: string
@@ -21,6 +21,7 @@ export class ProgressLines {
   readonly #terminal: Terminal
   readonly #shown = new Map<string, readonly string[]>()
   #height = 0
+  #truncated: readonly ProgressLine[] = []
 
   constructor(terminal: Terminal) {
     this.#terminal = terminal
@@ -38,6 +39,12 @@ export class ProgressLines {
     this.#height = 0
   }
 
+  /** Repeats, in full, the lines of the last `show` that did not fit the screen. */
+  finish(): void {
+    for (const { name, text } of this.#truncated)
+      this.#terminal.err(`${wrapText(`${name}: ${singleLine(text)}`, this.#terminal.columns())}\n`)
+  }
+
   #append(lines: readonly ProgressLine[]): void {
     for (const { name, text } of lines) {
       const recent = this.#shown.get(name) ?? []
@@ -51,9 +58,9 @@ export class ProgressLines {
   #overwrite(lines: readonly ProgressLine[], columns: number): void {
     const width = Math.max(...lines.map(({ name }) => name.length))
     const up = this.#height > 0 ? control(`${this.#height}A`) : ''
-    const text = lines
-      .map(line => `${truncateText(singleLine(`${line.name.padEnd(width)}  ${line.text}`), columns)}${control('K')}\n`)
-      .join('')
+    const whole = (line: ProgressLine): string => singleLine(`${line.name.padEnd(width)}  ${line.text}`)
+    const text = lines.map(line => `${truncateText(whole(line), columns)}${control('K')}\n`).join('')
+    this.#truncated = lines.filter(line => truncateText(whole(line), columns) !== whole(line))
     this.#height = lines.length
     this.#terminal.err(`${up}${text}`)
   }

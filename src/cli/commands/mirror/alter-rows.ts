@@ -81,8 +81,18 @@ function notesOf(result: readonly AlterRow[], isDry: boolean): string[] {
     ...(atRisk > 0
       ? [`${byteText(atRisk)} of old data will soon be deleted by the restored retention: ${listed(topicsAtRisk)}.`]
       : []),
-    ...new Set(result.flatMap(row => row.warnings ?? [])),
+    ...warningsOf(result),
   ]
+}
+
+/** Each warning once. It names its topics, unless it does so itself or applies to all of them. */
+function warningsOf(rows: readonly AlterRow[]): string[] {
+  const all = rows.flatMap(row => (row.warnings ?? []).map(text => ({ topic: row.mirror_topic_name, text })))
+  return [...Map.groupBy(all, ({ text }) => text)].map(([text, same]) => {
+    const topics = [...new Set(same.map(({ topic }) => topic))]
+    const isClear = topics.length === rows.length || topics.every(topic => text.split(/[^\w.-]+/).includes(topic))
+    return isClear ? text : `${listed(topics)}: ${text}`
+  })
 }
 
 /** The records that a failover leaves at the source. The lag excludes writes after the source's last response. */

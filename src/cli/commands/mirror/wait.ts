@@ -36,7 +36,7 @@ async function followUntil(
 ): Promise<MirrorData[]> {
   const lines = new ProgressLines(context.terminal)
   try {
-    return await context.admin.waitForMirrors(link, action, topics, {
+    const completed = await context.admin.waitForMirrors(link, action, topics, {
       timeoutMs,
       startMs,
       signal,
@@ -46,6 +46,8 @@ async function followUntil(
         context.terminal.err('The node is unavailable. Waiting for it to return and continue the action.\n')
       },
     })
+    lines.finish()
+    return completed
   } catch (error) {
     const hint = (command: string): string =>
       `The action continues on the node. Check it with: lockstep mirror ${command} --link ${link}`
