@@ -104,7 +104,11 @@ function waitingFor(
       `${behind} offsets behind the source, ` +
       `whose high watermark is ${there.highWatermark} (the mirror ends at ${logEndOffset})`
     )
-  if (behind < 0) return `the mirror ends at ${logEndOffset}, above the source's high watermark ${there.highWatermark}`
+  if (behind < 0)
+    return (
+      `the mirror ends at ${logEndOffset}, and the source ended at ${there.highWatermark} just before. ` +
+      'The source is still being written, or has lost records'
+    )
   if (there.lastStable < there.highWatermark)
     return (
       `a transaction at the source${there.transaction === undefined ? '' : ` (${there.transaction})`} is open ` +
