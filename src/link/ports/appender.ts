@@ -53,10 +53,10 @@ export interface MirrorLog extends NodeLog {
    */
   startAt(offset: number): Promise<MirrorLogState>
   /**
-   * Fails the mirror and rejects, if emptying the log and starting it at `offset` takes fillers that the operator has
-   * not accepted. Absent if the destination writes none.
+   * Fails the mirror and rejects, unless the operator has accepted fillers for the offsets that the source has deleted
+   * above the log end. Absent if the destination writes none.
    */
-  assertMayRestart?(offset: number): Promise<void>
+  assertMaySkip?(): Promise<void>
   /** The source has the offset at the log end. Consumers may start from now on, so a consent to fillers ends. */
   onFollowing?(): Promise<void>
   /**

@@ -33,7 +33,7 @@ export const clientModeProperties = {
     mutable: false,
     doc:
       "In client mode, lets a mirror that the source's retention has overtaken continue by itself. Its running " +
-      'consumers then receive an empty record for each lost offset. By default, the mirror fails until it is ' +
+      'consumers can then receive a filler for each lost offset. By default, the mirror fails until it is ' +
       'resumed with --accept-fillers.',
   }),
   'lockstep.client.fill.offsets.per.second': intRow({

@@ -226,6 +226,7 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       await link.must('pause', ['overtaken'])
       await overtake()
       match((await cli('mirror resume overtaken --link west')).text, /2990 offsets.*--accept-fillers/)
+      match((await cli('mirror promote overtaken --link west --dry-run')).text, /2990 offsets.*--accept-fillers/)
       strictEqual((await link.describe('overtaken')).mirror_status, 'PAUSED')
       deepStrictEqual(
         [received, await offsetsOf(here, 'overtaken')],
@@ -238,6 +239,9 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       await consumer.disconnect()
     }
     strictEqual((await cli('mirror resume overtaken --link west --accept-fillers')).code, 0)
+    // The operator starts consumers at the first HEALTHY, so the fillers must be gone by then.
+    await eventually(async () => strictEqual((await healthOf('overtaken')).health, 'HEALTHY'), { intervalMs: 1 })
+    deepStrictEqual(await offsetsOf(here, 'overtaken').then(([logStart]) => logStart), 3000)
     await caughtUp('overtaken')
     await assertHoldsExactly(here, 'overtaken', await readCommitted(there, 'overtaken'))
 
@@ -263,7 +267,7 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       await there.deleteRecords('active', { [partition]: present(last[partition]) })
       await own.alter({ 'cluster.link.paused': 'false' })
       const failed = await eventually(() => own.waitForStatus('active', 'FAILED'), WAIT)
-      match(failed.reason ?? '', /running consumers would receive.*--accept-fillers/)
+      match(failed.reason ?? '', /running consumers can receive.*--accept-fillers/)
       strictEqual(failed.mirror_lags[partition]?.lag, 100)
     }
     for (const [partition, untouched] of [
@@ -276,6 +280,21 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       await caughtUp('active', own)
     }
     await assertHoldsExactly(here, 'active', await readCommitted(there, 'active'))
+  })
+
+  test('a mirror with independent retention keeps its records, and needs consent for the markers', async () => {
+    await there.createTopic('archived')
+    await there.produce('archived', { generate: { count: 10 } })
+    await independent.mirror('archived')
+    await caughtUp('archived', independent)
+    await independent.must('pause', ['archived'])
+    await there.produce('archived', { batch: 10, generate: { count: 100 } })
+    await there.deleteRecords('archived', { 0: 100 })
+    match((await cli('mirror resume archived --link archive')).text, /90 offsets.*kafka-go.*--accept-fillers/)
+    deepStrictEqual(await offsetsOf(here, 'archived'), [0, 10])
+    strictEqual((await cli('mirror resume archived --link archive --accept-fillers')).code, 0)
+    await caughtUp('archived', independent)
+    deepStrictEqual(await offsetsOf(here, 'archived'), [0, 110])
   })
 
   test('the lag shows while a long offset gap is filled, and in the result of a failover', async () => {

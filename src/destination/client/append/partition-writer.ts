@@ -104,7 +104,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       if (offset <= this.#cursor.end) return
       await this.#enterGap(supervisor)
       if (!this.state().isEmpty) return await this.#fillGap(offset, supervisor)
-      if (this.#cursor.end > 0) await this.#assertFillersAccepted(offset)
+      if (this.#cursor.end > 0) await this.#assertFillersAccepted()
       // The source's log start offset can move on during the fill.
       await this.#cursor.facts.save('acceptsFillers', true)
       await this.#options.startFill.begin(this.#cursor, offset)
@@ -112,22 +112,22 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     })
   }
 
-  async assertMayRestart(offset: number): Promise<void> {
-    await this.#supervised(() => this.#assertFillersAccepted(offset))
+  async assertMaySkip(): Promise<void> {
+    await this.#supervised(() => this.#assertFillersAccepted())
   }
 
   onFollowing(): Promise<void> {
     return this.#cursor.facts.remove('acceptsFillers')
   }
 
-  async #assertFillersAccepted(offset: number): Promise<void> {
+  async #assertFillersAccepted(): Promise<void> {
     const { log, facts, end } = this.#cursor
     if (this.#options.fillPolicy(log.topicId).acceptsFillers) return
     await this.#options.store.refresh()
     if (facts.get('acceptsFillers')) return
     throw new WriteRefused(
-      `the source has deleted offsets ${end} to ${offset - 1} before they were mirrored. Skipping them takes ` +
-        "fillers, which running consumers would receive as empty records. Stop the mirror's consumers, resume it " +
+      `the source has deleted records from offset ${end} on before they were mirrored. Skipping them takes ` +
+        "fillers, which running consumers can receive as messages. Stop the mirror's consumers, resume it " +
         'with --accept-fillers, and start them when it is HEALTHY',
     )
   }

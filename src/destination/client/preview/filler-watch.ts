@@ -30,16 +30,24 @@ export class FillerWatch {
   warning(topicId: Uuid, partitionCount: number): string | undefined {
     const filling: number[] = []
     const tombstoned: number[] = []
+    const accepting: number[] = []
     for (let partition = 0; partition < partitionCount; partition++) {
       const facts = new StoredFacts(this.#options.store, topicId, partition)
       const tombstonesEnd = facts.get('tombstonesEnd')
       if (facts.get('startOffset') !== undefined) filling.push(partition)
+      if (facts.get('acceptsFillers')) accepting.push(partition)
       if (tombstonesEnd !== undefined && !this.#isClean(topicId, partition, tombstonesEnd)) tombstoned.push(partition)
     }
     if (tombstoned.length > 0)
       return (
         `consumers may read filler tombstones, which look like deletions, in partition ${listed(tombstoned)}. ` +
         'Start consumers, promote or fail over only after compaction has removed them'
+      )
+    // The operator starts consumers when the mirror is HEALTHY, so it must not look so before the fill has begun.
+    if (filling.length === 0 && accepting.length > 0)
+      return (
+        `partition ${listed(accepting)} can still get fillers, until it follows its source. ` +
+        'Start consumers when the mirror is HEALTHY'
       )
     if (filling.length === 0) return undefined
     return (

@@ -36,7 +36,7 @@ export async function skipDeleted(
   }: { earliest: number; followLogStart: boolean; closeTransactions: (next: number) => Promise<void> },
 ): Promise<{ lost: number; message: string } | undefined> {
   const { log } = copies
-  const { logStartOffset, logEndOffset } = log.state()
+  const { logEndOffset } = log.state()
   const next = await firstBatchOffset(copies, earliest)
   if (next <= logEndOffset) {
     const where = `its log starts at offset ${earliest}, inside the batch that continues the mirror at ${logEndOffset}`
@@ -48,7 +48,7 @@ export async function skipDeleted(
     `retention at the source overtook the mirror: offsets ${logEndOffset} to ${next - 1}` +
     ` (${lost}) were deleted before they could be mirrored`
   await report('out_of_range', message)
-  if (followLogStart || logStartOffset === logEndOffset) await log.assertMayRestart?.(next)
+  await log.assertMaySkip?.()
   // The log restarts, like that of a follower at the source. Its open transactions may have ended inside the gap.
   // Unless they are dropped or aborted here, they would block read_committed consumers forever.
   if (followLogStart) await log.raiseLogStart(logEndOffset)

@@ -24,6 +24,7 @@ import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
+import { ACCEPT_FILLERS, deletedAtSource, fillersFor } from './overtaken-mirror.ts'
 
 type Context = Pick<
   OperationContext,
@@ -163,6 +164,11 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
   const { health } = runtime
   if (health.state === 'FAILED' && health.failure !== undefined)
     throw linkError('SOURCE_NOT_AVAILABLE', { link, error: linkErrorOf(health.failure), reason: health.message ?? '' })
+  if (record.state === 'PAUSED' && context.destination.acceptFillers) {
+    const fillers = fillersFor(context, record, await deletedAtSource(context, record))
+    if (fillers !== undefined)
+      throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${fillers}. ${ACCEPT_FILLERS}` })
+  }
   const check = await querySource(link, () => checkMirror(context, record, { source }))
   // Forwarded producers need not stop, because the promote holds their requests.
   if (hasOnlyForwardedWrites(produceTraffic(context, record), RECENT_MS)) return { ...check, lastWriteAgeMs: undefined }

@@ -1,12 +1,9 @@
 /** Resume: a paused mirror continues at its log end. A failed one does too, if its log still matches the source. */
 
 import { mapBounded } from '../../../core/bounded-work.ts'
-import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { listed } from '../../../core/listed.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
-import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import { compareBatch, queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { divergenceOf, epochEndIfSupported } from '../../mirror/partition/divergence-point.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
@@ -23,6 +20,7 @@ import {
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { disturbedPartitions, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
+import { ACCEPT_FILLERS, type Deleted, deletedAtSource, fillersFor } from './overtaken-mirror.ts'
 
 type Context = Pick<
   OperationContext,
@@ -30,15 +28,6 @@ type Context = Pick<
 >
 
 type Options = MirrorActionOptions<'resume'>
-
-/** How far the source's log start offset is ahead of a mirror partition. */
-interface Deleted {
-  /** From the mirror's log start offset. */
-  readonly offsets: number
-  /** From its log end offset. Positive if the source has deleted offsets that were not mirrored. */
-  readonly unmirrored: number
-  readonly isEmpty: boolean
-}
 
 /** Partitions that are compared concurrently. */
 const parallel = 8
@@ -67,25 +56,17 @@ export async function previewResume(context: Context, id: MirrorId, options: Opt
   return { ...withDeleted(mirrorPositions(context, id), deleted), ...warnings }
 }
 
-/** Says what a destination that cannot skip offsets will write in their place. Throws if that needs consent. */
+/** Throws if the mirror would get fillers without the operator's consent. */
 function checkFillers(
-  { destination, runtime }: Context,
-  { linkId, mirrorTopic: topic }: MirrorRecord,
+  context: Context,
+  record: MirrorRecord,
   { deleted, acceptFillers }: Options & { readonly deleted: ReadonlyMap<number, Deleted> },
 ): Pick<ActionResult, 'warnings'> {
-  const overtaken = [...deleted].filter(([, { unmirrored }]) => unmirrored > 0)
-  const configs = runtime(linkId)?.configs
-  if (!destination.fillerWarning || !configs || overtaken.length === 0) return {}
-  const loss =
-    `the source has deleted ${overtaken.reduce((sum, [, { unmirrored }]) => sum + unmirrored, 0)} offsets of ` +
-    `partition ${listed(overtaken.map(([partition]) => partition))} before they were mirrored`
-  if (!logStartFollowsSource(configs) && overtaken.every(([, { isEmpty }]) => !isEmpty))
-    return { warnings: [`${loss}, and each gets a marker. ${CONTROL_BATCH_READERS}`] }
-  const reason = `${loss}. Skipping them takes fillers, which running consumers receive as empty records`
-  if (acceptFillers || !destination.acceptFillers)
-    return { warnings: [`${reason}. Start consumers once it is HEALTHY`] }
-  const remedy = "Stop the mirror's consumers, and resume it with --accept-fillers (accept_fillers)"
-  throw linkError('MIRROR_CANNOT_RESUME', { topic, reason, remedy })
+  const reason = fillersFor(context, record, deleted)
+  if (reason === undefined) return {}
+  if (!acceptFillers && context.destination.acceptFillers)
+    throw linkError('MIRROR_CANNOT_RESUME', { topic: record.mirrorTopic, reason, remedy: ACCEPT_FILLERS })
+  return { warnings: [`${record.mirrorTopic}: ${reason}. Start consumers once the mirror is HEALTHY.`] }
 }
 
 function withDeleted(result: ActionResult, deleted: ReadonlyMap<number, Deleted>): ActionResult {
@@ -94,30 +75,6 @@ function withDeleted(result: ActionResult, deleted: ReadonlyMap<number, Deleted>
     return deletedAtSource === undefined ? part : { ...part, deletedAtSource }
   })
   return { ...result, partitions }
-}
-
-/** By partition. Empty if the source does not respond. */
-async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, Deleted>> {
-  const runtime = context.runtime(record.linkId)
-  const partitions = [...record.startOffsets.keys()]
-  if (!runtime?.source || record.state === 'ACTIVE') return new Map()
-  const signal = AbortSignal.timeout(runtime.configs.must('request.timeout.ms'))
-  try {
-    const query = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
-    const earliest = await runtime.source.listOffsets(record.sourceTopic, partitions, query)
-    const found = await mapBounded(partitions, parallel, async partition => {
-      const log = await context.destination.openNodeLog(record.topicId, partition)
-      const { logStartOffset, logEndOffset } = log.state()
-      const start = earliest.get(partition) ?? logStartOffset
-      const unmirrored = start - Math.max(logEndOffset, record.startOffsets[partition] ?? 0)
-      const isEmpty = logStartOffset === logEndOffset
-      return [partition, { offsets: Math.max(0, start - logStartOffset), unmirrored, isEmpty }] as const
-    })
-    return new Map(found)
-  } catch (error) {
-    context.logger.debug('could not check for deleted source offsets before resuming', { error: messageOf(error) })
-    return new Map()
-  }
 }
 
 async function assertResumable(context: Context, id: MirrorId): Promise<MirrorRecord> {
