@@ -213,8 +213,10 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     await link.mirror('overtaken')
     await caughtUp('overtaken')
     const overtake = async () => {
-      const { last } = await there.produce('overtaken', { generate: { count: 3000, valueBytes: 1 } })
-      await there.deleteRecords('overtaken', { 0: present(last[0]) - 9 })
+      await there.produce('overtaken', { generate: { count: 2990, valueBytes: 1 } })
+      // A log that starts inside the next batch would return that batch whole, and need no fillers.
+      const { first } = await there.produce('overtaken', { generate: { count: 10 } })
+      await there.deleteRecords('overtaken', { 0: present(first[0]) })
     }
     const received: string[] = []
     const consumer = retryingKafkaJs(here.bootstrap).consumer({ groupId: 'reader', maxWaitTimeInMs: 200 })
