@@ -2,18 +2,11 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { sendToAny, sendToController } from '../../destination/client/cache/admin-requests.ts'
 import type { BrokerConnection, CallableApi } from '../../network/broker-connection.ts'
-import { CreateTopicsApi } from '../../protocol/messages/19-create-topics.ts'
-import { DeleteTopicsApi } from '../../protocol/messages/20-delete-topics.ts'
 import { CreateAclsApi } from '../../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
 import { CreatePartitionsApi } from '../../protocol/messages/37-create-partitions.ts'
-import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
 
-const FORWARDED = new Set<number>(
-  [CreateTopicsApi, DeleteTopicsApi, CreateAclsApi, DeleteAclsApi, CreatePartitionsApi, IncrementalAlterConfigsApi].map(
-    ({ key }) => key,
-  ),
-)
+const FORWARDED = new Set<number>([CreateAclsApi, DeleteAclsApi, CreatePartitionsApi].map(({ key }) => key))
 
 export interface Target {
   /** Default: any broker. */

@@ -6,20 +6,20 @@
 import { checked, hasErrorCode } from '../../../client/broker-error.ts'
 import { findCoordinators } from '../../../client/group-requests.ts'
 import type { Connection } from '../../../client/shared-requests.ts'
+import {
+  addPartitionToTransaction,
+  endTransaction,
+  initProducerId,
+  over,
+} from '../../../client/transaction-requests.ts'
 import { type Clock, sleep } from '../../../core/clock.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
-import { InitProducerIdApi } from '../../../protocol/messages/22-init-producer-id.ts'
-import { AddPartitionsToTxnApi } from '../../../protocol/messages/24-add-partitions-to-txn.ts'
-import { EndTxnApi } from '../../../protocol/messages/26-end-txn.ts'
 import type { LogCursor } from './log-cursor.ts'
-import { INIT_PRODUCER_ID } from './producer-ids.ts'
 import { refusalOf } from './write-failures.ts'
 import type { WriterClient } from './writer-ports.ts'
 
 export const FILL_TRANSACTIONAL_ID_PREFIX = '__lockstep_fill_'
 
-/** Later versions raise the epoch at every end of a transaction, or are for brokers only. */
-const VERSIONS = { min: 0, max: 3 }
 const TRANSACTION_KEY = 1
 const TRANSACTION_TIMEOUT_MS = 60_000
 const POLL_MS_MAX = 100
@@ -94,11 +94,9 @@ export class EmptyTransactions {
         findCoordinators(connection, [transactionalId], { keyType: TRANSACTION_KEY }),
       )
       const coordinator = checked('FindCoordinator', found.get(transactionalId)).nodeId
-      const { producerId, producerEpoch } = await this.#send(coordinator, signal, async connection => {
-        const version = connection.versionFor(InitProducerIdApi.key, INIT_PRODUCER_ID)
-        const request = { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS }
-        return checked('InitProducerId', (await connection.send(InitProducerIdApi, request, { version })).response)
-      })
+      const { producerId, producerEpoch } = await this.#send(coordinator, signal, async to =>
+        checked('InitProducerId', await initProducerId(over(to), transactionalId, TRANSACTION_TIMEOUT_MS)),
+      )
       this.#session = { coordinator, producerId, producerEpoch, interruptions }
     } catch (error) {
       throw refusalOf(error, cursor.end, REMEDIES)
@@ -109,25 +107,14 @@ export class EmptyTransactions {
     { coordinator, producerId, producerEpoch }: Session,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const transactionalId = this.#transactionalId
-    const { topic, partition } = this.#cursor.log.target()
-    await this.#send(coordinator, signal, async connection => {
-      const request = {
-        v3AndBelowTransactionalId: transactionalId,
-        v3AndBelowProducerId: producerId,
-        v3AndBelowProducerEpoch: producerEpoch,
-        v3AndBelowTopics: [{ name: topic, partitions: [partition] }],
-      }
-      const version = connection.versionFor(AddPartitionsToTxnApi.key, VERSIONS)
-      const { response } = await connection.send(AddPartitionsToTxnApi, request, { version })
-      const result = response.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]
-      return checked('AddPartitionsToTxn', result && { errorCode: result.partitionErrorCode })
-    })
-    await this.#send(coordinator, signal, async connection => {
-      const request = { transactionalId, producerId, producerEpoch, committed: false }
-      const version = connection.versionFor(EndTxnApi.key, VERSIONS)
-      return checked('EndTxn', (await connection.send(EndTxnApi, request, { version })).response)
-    })
+    const transaction = { transactionalId: this.#transactionalId, producerId, producerEpoch }
+    const target = this.#cursor.log.target()
+    await this.#send(coordinator, signal, async to =>
+      checked('AddPartitionsToTxn', await addPartitionToTransaction(over(to), transaction, target)),
+    )
+    await this.#send(coordinator, signal, async to =>
+      checked('EndTxn', await endTransaction(over(to), transaction, 'abort')),
+    )
   }
 
   /** Repeats the request while the coordinator completes the previous transaction. */

@@ -1,10 +1,7 @@
 /** The producer ids of this node's new mirror partitions. Producer state is per partition, so they can share them. */
 import { checked } from '../../../client/broker-error.ts'
-import { InitProducerIdApi } from '../../../protocol/messages/22-init-producer-id.ts'
+import { initProducerId, over } from '../../../client/transaction-requests.ts'
 import type { WriterClient } from './writer-ports.ts'
-
-/** Later versions belong to two-phase commit. */
-export const INIT_PRODUCER_ID = { min: 0, max: 4 }
 
 export class ProducerIds {
   readonly forRecords = this.#once()
@@ -16,12 +13,7 @@ export class ProducerIds {
   }
 
   allocate(): Promise<bigint> {
-    return this.#pool.sendToAny(async connection => {
-      const version = connection.versionFor(InitProducerIdApi.key, INIT_PRODUCER_ID)
-      const request = { transactionalId: null, transactionTimeoutMs: 0 }
-      const { response } = await connection.send(InitProducerIdApi, request, { version })
-      return checked('InitProducerId', response).producerId
-    })
+    return this.#pool.sendToAny(async to => checked('InitProducerId', await initProducerId(over(to))).producerId)
   }
 
   #once(): () => Promise<bigint> {

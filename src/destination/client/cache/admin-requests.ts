@@ -1,30 +1,22 @@
 /** Changes of topics, configs and ACLs through the client port. Concurrent calls share a request. */
-
 import { exactFilter } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Connection } from '../../../client/shared-requests.ts'
+import { alterTopicConfigs, CONTROLLER_TIMEOUT_MS, createTopics } from '../../../client/topic-requests.ts'
 import { SourceError } from '../../../core/source-error.ts'
 import type { AclBinding, DestinationAdmin } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
-import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
 import type { BrokerConnection } from '../../../network/broker-connection.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
-import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
 import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
 import { CreatePartitionsApi } from '../../../protocol/messages/37-create-partitions.ts'
-import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import { batched, type Command } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
 
 export type TopicRequest = Parameters<DestinationAdmin['createTopic']>[0]
 export type ConfigChanges = ReadonlyMap<string, string | null>
 type NamedResult = ApiError & { readonly name: string }
-
-/** How long the controller may take. It is below the default request timeout, so that its response arrives. */
-const timeoutMs = 20_000
-const SET = 0
-const DELETE = 1
 
 const keyOf = ({ name }: { readonly name: string }): string => name
 
@@ -80,16 +72,12 @@ async function changeTopics(
 
 export function topicCreations(client: KafkaClient, validateOnly: boolean): Command<TopicRequest, NamedResult> {
   const create = async (requests: readonly TopicRequest[]): Promise<readonly NamedResult[]> => {
-    const topics = requests.map(({ name, partitions: numPartitions, replicationFactor, configs }) => {
-      const entries = [...configs].map(([key, value]) => ({ name: key, value }))
-      return { name, numPartitions, replicationFactor, assignments: [], configs: entries }
-    })
     let withoutResponse = 0
     const results = await changeTopics(client, async (to, signal) => {
       withoutResponse++
-      const { response } = await to.send(CreateTopicsApi, { topics, timeoutMs, validateOnly }, { signal })
+      const served = await createTopics(to, requests, { validateOnly, signal })
       withoutResponse--
-      return response.topics
+      return served
     })
     // A request whose response was lost may have created the topic that the next attempt found.
     return results.map(result =>
@@ -109,7 +97,7 @@ export const topicGrowths = (client: KafkaClient): Command<{ name: string; count
     growths =>
       changeTopics(client, async (to, signal) => {
         const topics = growths.map(growth => ({ ...growth, assignments: null }))
-        const request = { topics, timeoutMs, validateOnly: false }
+        const request = { topics, timeoutMs: CONTROLLER_TIMEOUT_MS, validateOnly: false }
         return (await to.send(CreatePartitionsApi, request, { signal })).response.results
       }),
     { keyOf, sizeOf: ({ count }) => count },
@@ -119,18 +107,14 @@ export const topicGrowths = (client: KafkaClient): Command<{ name: string; count
 export const configAlterations = (
   client: KafkaClient,
   underLease: SendChange,
+  validateOnly = false,
 ): Command<{ name: string; changes: ConfigChanges }> =>
   batched<{ name: string; changes: ConfigChanges }, NamedResult>(
     async alterations => {
-      const resources = alterations.map(({ name: resourceName, changes }) => ({
-        resourceType: ConfigResourceType.TOPIC,
-        resourceName,
-        configs: [...changes].map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET })),
-      }))
-      const { response } = await sendUnderLease(client, underLease, (to, signal) =>
-        to.send(IncrementalAlterConfigsApi, { resources, validateOnly: false }, { signal }),
+      const results = await sendUnderLease(client, underLease, (to, signal) =>
+        alterTopicConfigs(to, alterations, { validateOnly, signal }),
       )
-      return response.responses.map(result => ({ ...result, name: result.resourceName }))
+      return results.map(result => ({ ...result, name: result.resourceName }))
     },
     { keyOf, sizeOf: ({ changes }) => changes.size },
   )

@@ -3,10 +3,9 @@
  * a request that they forward can show that.
  */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { alterTopicConfigs } from '../../../client/topic-requests.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
-import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import { clientStateTopicName } from '../members/names.ts'
 import { within } from '../members/time-limit.ts'
 import { NO_CONTROLLER, sendToController } from './admin-requests.ts'
@@ -17,12 +16,11 @@ const FRESH_MS = 2000
 
 /** The returned function resolves to why topics, configs and ACLs cannot be changed now, or to undefined. */
 export function controllerCheck(client: KafkaClient, clock: Clock): () => Promise<string | undefined> {
-  const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: clientStateTopicName, configs: [] }]
+  const noChange = [{ name: clientStateTopicName, changes: [] }]
   let respondedAtMs = Number.NEGATIVE_INFINITY
   let inFlight: Promise<string | undefined> | undefined
   const probe = async (): Promise<undefined> => {
-    const request = { resources, validateOnly: true }
-    await sendToController(client, (to, signal) => to.send(IncrementalAlterConfigsApi, request, { signal }))
+    await sendToController(client, (to, signal) => alterTopicConfigs(to, noChange, { validateOnly: true, signal }))
     respondedAtMs = clock.monotonicMs()
   }
   return async () => {

@@ -1,13 +1,13 @@
 /** An internal topic of Lockstep in a cluster that this node reaches only as a client. */
 import { describeConfigs } from '../../../client/cluster-requests.ts'
 import type { TopicResult } from '../../../client/metadata-request.ts'
+import { createTopics } from '../../../client/topic-requests.ts'
 import { Backoff } from '../../../core/backoff.ts'
 import { sleep } from '../../../core/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { isRefusal, missingPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
-import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
 import type { InternalTopic } from '../../internal-topics/internal-topic.ts'
 import { TopicWriter } from '../../internal-topics/topic-writer.ts'
 import type { Environment } from './environment.ts'
@@ -96,11 +96,10 @@ export class RemoteTopic implements InternalTopic {
     const { client, name, cleanupPolicy, configs } = this.#options
     const replicationFactor = Math.min(REPLICAS, client.pool.brokers.length)
     const create = async (all: Readonly<Record<string, string>>) => {
-      const entries = Object.entries(all).map(([name, value]) => ({ name, value }))
-      const topics = [{ name, numPartitions: 1, replicationFactor, assignments: [], configs: entries }]
-      const request = { topics, timeoutMs: RETRY_DEADLINE_MS }
-      const { response } = await client.pool.sendToAny(connection => connection.send(CreateTopicsApi, request))
-      return response.topics[0] ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
+      const topics = [{ name, partitions: 1, replicationFactor, configs: Object.entries(all) }]
+      const options = { validateOnly: false, timeoutMs: RETRY_DEADLINE_MS }
+      const [result] = await client.pool.sendToAny(connection => createTopics(connection, topics, options))
+      return result ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
     }
     const required = { 'cleanup.policy': cleanupPolicy }
     const durability = {

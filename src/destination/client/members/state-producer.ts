@@ -1,4 +1,10 @@
 /** The producer of the state topic, in version 1 of the transaction protocol. Calls must not overlap. */
+import {
+  addPartitionToTransaction,
+  endTransaction,
+  initProducerId,
+  type SendInVersions,
+} from '../../../client/transaction-requests.ts'
 import { Backoff } from '../../../core/backoff.ts'
 import { sleep } from '../../../core/clock.ts'
 import { offsetFromWire, offsetToWire } from '../../../core/offset.ts'
@@ -7,10 +13,7 @@ import { incrementSequence } from '../../../protocol/batches/batch-header.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { ProduceApi } from '../../../protocol/messages/00-produce.ts'
-import { InitProducerIdApi } from '../../../protocol/messages/22-init-producer-id.ts'
-import { AddPartitionsToTxnApi } from '../../../protocol/messages/24-add-partitions-to-txn.ts'
 import { AddOffsetsToTxnApi } from '../../../protocol/messages/25-add-offsets-to-txn.ts'
-import { EndTxnApi } from '../../../protocol/messages/26-end-txn.ts'
 import { TxnOffsetCommitApi } from '../../../protocol/messages/28-txn-offset-commit.ts'
 import { CoordinatorConnection, groupPermission, transactionPermission } from './coordinator-connection.ts'
 import type { Environment } from './environment.ts'
@@ -30,6 +33,8 @@ export class StateProducer {
   readonly #topic: RemoteTopic
   readonly #transactions: CoordinatorConnection
   readonly #group: CoordinatorConnection
+  readonly #send: SendInVersions = (api, request, versions) =>
+    this.#transactions.send(api, request, { ...versions, timeoutMs })
   #producer = { producerId: -1n, producerEpoch: -1 }
   #sequence = 0
 
@@ -45,9 +50,8 @@ export class StateProducer {
     this.#transactions.reset()
     this.#group.reset()
     await this.#topic.refresh()
-    const request = { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS }
     const { errorCode, producerId, producerEpoch } = await this.#afterPrevious(() =>
-      this.#transactions.send(InitProducerIdApi, request, { min: 0, max: 4, timeoutMs }),
+      initProducerId(this.#send, transactionalId, TRANSACTION_TIMEOUT_MS),
     )
     checkCode('InitProducerId', errorCode, transactionPermission)
     this.#producer = { producerId, producerEpoch }
@@ -58,7 +62,10 @@ export class StateProducer {
   async produce(records: readonly StateRecord[]): Promise<number> {
     const { name, leader } = this.#topic
     const permission = { operation: 'WRITE', resource: 'TOPIC', name } as const
-    checkCode('AddPartitionsToTxn', (await this.#afterPrevious(() => this.#addPartition())).errorCode, permission)
+    const added = await this.#afterPrevious(() =>
+      addPartitionToTransaction(this.#send, { transactionalId, ...this.#producer }, { topic: name, partition: 0 }),
+    )
+    checkCode('AddPartitionsToTxn', added.errorCode, permission)
     const connection = await this.#environment.client.connections.to(leader)
     const topicData = [{ name, partitionData: [{ index: 0, records: this.#batchOf(records) }] }]
     const { response } = await connection.send(
@@ -91,28 +98,13 @@ export class StateProducer {
   }
 
   async end(outcome: 'commit' | 'abort'): Promise<void> {
-    const request = { transactionalId, ...this.#producer, committed: outcome === 'commit' }
-    const { errorCode } = await this.#transactions.send(EndTxnApi, request, { min: 0, max: 3, timeoutMs })
+    const { errorCode } = await endTransaction(this.#send, { transactionalId, ...this.#producer }, outcome)
     checkCode('EndTxn', errorCode, transactionPermission)
   }
 
   close(): void {
     this.#transactions.close()
     this.#group.close()
-  }
-
-  async #addPartition(): Promise<{ errorCode: number | undefined }> {
-    const { resultsByTopicV3AndBelow: results } = await this.#transactions.send(
-      AddPartitionsToTxnApi,
-      {
-        v3AndBelowTransactionalId: transactionalId,
-        v3AndBelowProducerId: this.#producer.producerId,
-        v3AndBelowProducerEpoch: this.#producer.producerEpoch,
-        v3AndBelowTopics: [{ name: this.#topic.name, partitions: [0] }],
-      },
-      { min: 0, max: 3, timeoutMs },
-    )
-    return { errorCode: results[0]?.resultsByPartition[0]?.partitionErrorCode }
   }
 
   #batchOf(records: readonly StateRecord[]): Buffer {

@@ -2,14 +2,15 @@
 import { checked } from '../../../client/broker-error.ts'
 import { findCoordinators } from '../../../client/group-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { createTopics } from '../../../client/topic-requests.ts'
+import { endTransaction, over } from '../../../client/transaction-requests.ts'
+import { sendToAny, sendToController } from '../../../destination/client/cache/admin-requests.ts'
 import { deniedOperations } from '../../../destination/client/cache/topic-permissions.ts'
 import type { AclOperationName } from '../../../metadata/authorizer.ts'
 import { isRefusal, type NeededPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi } from '../../../protocol/messages/03-metadata.ts'
 import { HeartbeatApi } from '../../../protocol/messages/12-heartbeat.ts'
-import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
-import { EndTxnApi } from '../../../protocol/messages/26-end-txn.ts'
 import { send } from '../send-request.ts'
 import { retrying } from './scratch-topic.ts'
 
@@ -33,9 +34,11 @@ export async function missingOnTopic(
 
 /** CREATE on the cluster also allows it, which the operations of a topic do not show. */
 async function mayCreate(client: KafkaClient, name: string): Promise<boolean> {
-  const topics = [{ name, numPartitions: 1, replicationFactor: -1, assignments: [], configs: [] }]
-  const response = await send(client, CreateTopicsApi, { topics, validateOnly: true })
-  return !response.topics.some(({ errorCode }) => isRefusal(errorCode))
+  const topics = [{ name, partitions: 1, replicationFactor: -1, configs: [] }]
+  const results = await sendToController(client, (to, signal) =>
+    createTopics(to, topics, { validateOnly: true, signal }),
+  )
+  return !results.some(({ errorCode }) => isRefusal(errorCode))
 }
 
 /** A broker authorizes the heartbeat before it finds that the member is unknown. */
@@ -47,8 +50,8 @@ export async function missingOnGroup(client: KafkaClient, name: string): Promise
 
 /** InitProducerId would fence a running node. No transaction has the producer id -1, so this request ends none. */
 export async function missingOnTransactionalId(client: KafkaClient, name: string): Promise<NeededPermission[]> {
-  const request = { transactionalId: name, producerId: -1n, producerEpoch: 0, committed: false }
-  const { errorCode } = await send(client, EndTxnApi, request, { versions: { min: 0, max: 3 } })
+  const transaction = { transactionalId: name, producerId: -1n, producerEpoch: 0 }
+  const { errorCode } = await sendToAny(client, to => endTransaction(over(to), transaction, 'abort'))
   return isRefusal(errorCode) ? [{ operation: 'WRITE', resource: 'TRANSACTIONAL_ID', name }] : []
 }
 

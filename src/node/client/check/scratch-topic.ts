@@ -1,21 +1,15 @@
 /** The topic on which `--check` tries what mirroring needs. Failures are BrokerErrors, or those of a connection. */
 import { BrokerError, checked } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { alterTopicConfigs, createTopics, deleteTopics } from '../../../client/topic-requests.ts'
+import type { Producer } from '../../../client/transaction-requests.ts'
 import { sleep } from '../../../core/clock.ts'
-import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
+import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { ErrorCode, errorOf } from '../../../protocol/errors.ts'
 import { ProduceApi, type ProduceResponse } from '../../../protocol/messages/00-produce.ts'
-import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
-import { DeleteTopicsApi } from '../../../protocol/messages/20-delete-topics.ts'
 import { DeleteRecordsApi } from '../../../protocol/messages/21-delete-records.ts'
-import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import { send } from '../send-request.ts'
-
-export interface Producer {
-  readonly producerId: bigint
-  readonly producerEpoch: number
-}
 
 type Appended = ProduceResponse['responses'][number]['partitionResponses'][number]
 
@@ -53,12 +47,12 @@ export class ScratchTopic {
 
   /** The probes depend on these configs, and a later change might not have reached the leader in time. */
   async create(): Promise<void> {
-    const configs = [
-      { name: 'message.timestamp.type', value: 'CreateTime' },
-      { name: 'cleanup.policy', value: 'delete' },
-    ]
-    const topics = [{ name: this.name, numPartitions: 1, replicationFactor: -1, assignments: [], configs }]
-    accepted('CreateTopics', (await send(this.#client, CreateTopicsApi, { topics, timeoutMs: TIMEOUT_MS })).topics[0])
+    const configs = Object.entries({ 'message.timestamp.type': 'CreateTime', 'cleanup.policy': 'delete' })
+    const topics = [{ name: this.name, partitions: 1, replicationFactor: -1, configs }]
+    const [result] = await sendToController(this.#client, (to, signal) =>
+      createTopics(to, topics, { validateOnly: false, signal }),
+    )
+    accepted('CreateTopics', result)
   }
 
   /** Waits until the leader serves the partition. */
@@ -98,16 +92,15 @@ export class ScratchTopic {
   }
 
   async setConfig(name: string, value: string): Promise<void> {
-    const configs = [{ name, configOperation: 0, value }]
-    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: this.name, configs }]
-    const request = { resources, validateOnly: false }
-    const response = await send(this.#client, IncrementalAlterConfigsApi, request, { brokerId: this.leader })
-    accepted('IncrementalAlterConfigs', response.responses[0])
+    const alterations = [{ name: this.name, changes: new Map([[name, value]]) }]
+    const [result] = await sendToController(this.#client, (to, signal) =>
+      alterTopicConfigs(to, alterations, { validateOnly: false, signal }),
+    )
+    accepted('IncrementalAlterConfigs', result)
   }
 
   async delete(): Promise<void> {
-    const request = { topics: [], topicNames: [this.name], timeoutMs: TIMEOUT_MS }
-    const response = await send(this.#client, DeleteTopicsApi, request, { versions: { min: 1, max: 5 } })
-    accepted('DeleteTopics', response.responses[0])
+    const [result] = await sendToController(this.#client, (to, signal) => deleteTopics(to, [this.name], { signal }))
+    accepted('DeleteTopics', result)
   }
 }

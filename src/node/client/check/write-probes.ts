@@ -4,17 +4,19 @@
  */
 import { checked } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import {
+  addPartitionToTransaction,
+  endTransaction,
+  initProducerId,
+  type Producer,
+  type SendInVersions,
+} from '../../../client/transaction-requests.ts'
 import { sleep } from '../../../core/clock.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
-import { InitProducerIdApi } from '../../../protocol/messages/22-init-producer-id.ts'
-import { AddPartitionsToTxnApi } from '../../../protocol/messages/24-add-partitions-to-txn.ts'
-import { EndTxnApi } from '../../../protocol/messages/26-end-txn.ts'
 import { send, type Target } from '../send-request.ts'
 import { transactionCoordinator } from './missing-permissions.ts'
-import { type Producer, retrying, type ScratchTopic } from './scratch-topic.ts'
+import { retrying, type ScratchTopic } from './scratch-topic.ts'
 
-/** From version 4 on, AddPartitionsToTxn is for brokers. Later versions of EndTxn raise the epoch. */
-const CLIENT_TRANSACTIONS = { min: 0, max: 3 }
 const MARKER_WAIT = { attempts: 100, intervalMs: 100 } as const
 
 function expect(subject: string, actual: unknown, expected: unknown): void {
@@ -64,22 +66,14 @@ export class WriteProbes {
     const client = this.#client
     const brokerId = await transactionCoordinator(client, transactionalId)
     const { producerId, producerEpoch } = await this.#newProducer(transactionalId, { brokerId })
-    const target = { brokerId, versions: CLIENT_TRANSACTIONS }
+    const toCoordinator = this.#sendTo({ brokerId })
     const before = await this.#topic.logEnd()
-    const addition = {
-      transactions: [],
-      v3AndBelowTransactionalId: transactionalId,
-      v3AndBelowProducerId: producerId,
-      v3AndBelowProducerEpoch: producerEpoch,
-      v3AndBelowTopics: [{ name: this.#topic.name, partitions: [0] }],
-    }
-    await retrying(client, async () => {
-      const [topic] = (await send(client, AddPartitionsToTxnApi, addition, target)).resultsByTopicV3AndBelow
-      const result = topic?.resultsByPartition[0]
-      checked('AddPartitionsToTxn', result && { errorCode: result.partitionErrorCode })
-    })
-    const end = { transactionalId, producerId, producerEpoch, committed: false }
-    await retrying(client, async () => checked('EndTxn', await send(client, EndTxnApi, end, target)))
+    const transaction = { transactionalId, producerId, producerEpoch }
+    const target = { topic: this.#topic.name, partition: 0 }
+    await retrying(client, async () =>
+      checked('AddPartitionsToTxn', await addPartitionToTransaction(toCoordinator, transaction, target)),
+    )
+    await retrying(client, async () => checked('EndTxn', await endTransaction(toCoordinator, transaction, 'abort')))
     // The coordinator writes the marker after its response.
     for (let attempt = 0; attempt < MARKER_WAIT.attempts && (await this.#topic.logEnd()) === before; attempt++)
       await sleep(client.options.clock, MARKER_WAIT.intervalMs)
@@ -91,10 +85,13 @@ export class WriteProbes {
     expect('the log start offset after DeleteRecords', await this.#topic.deleteRecords(1), 1)
   }
 
+  #sendTo(target: Target): SendInVersions {
+    return (api, request, versions) => send(this.#client, api, request, { ...target, versions })
+  }
+
   #newProducer(transactionalId: string | null, target: Target = {}): Promise<Producer> {
-    const request = { transactionalId, transactionTimeoutMs: 10_000 }
     return retrying(this.#client, async () => {
-      const response = await send(this.#client, InitProducerIdApi, request, { ...target, versions: { min: 0, max: 4 } })
+      const response = await initProducerId(this.#sendTo(target), transactionalId, 10_000)
       const { producerId, producerEpoch } = checked('InitProducerId', response)
       return { producerId, producerEpoch }
     })

@@ -1,15 +1,17 @@
 /** The topics, configs and brokers of the destination for REST, through Kafka's admin requests. */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Connection } from '../../../client/shared-requests.ts'
+import { alterTopicConfigs, createTopics, deleteTopics } from '../../../client/topic-requests.ts'
 import { sleep } from '../../../core/clock.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
+import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
+import type { ApiError } from '../../../metadata/api-error.ts'
 import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
-import { CreateTopicsApi, type CreateTopicsResponse } from '../../../protocol/messages/19-create-topics.ts'
-import { DeleteTopicsApi } from '../../../protocol/messages/20-delete-topics.ts'
+import type { CreateTopicsResponse } from '../../../protocol/messages/19-create-topics.ts'
 import { DescribeConfigsApi } from '../../../protocol/messages/32-describe-configs.ts'
 import { CreatePartitionsApi } from '../../../protocol/messages/37-create-partitions.ts'
-import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import type { ClientWrite, WriteGate } from '../../../replica/write-gate.ts'
 import type {
   BrokerView,
@@ -38,7 +40,6 @@ interface Validation {
   readonly validateOnly: boolean
 }
 
-const CONFIG_OPERATIONS = { SET: 0, DELETE: 1 } as const
 /** Brokers learn of a change after the controller has committed it. A response waits this long for them. */
 const PROPAGATION = { attempts: 40, intervalMs: 50 } as const
 
@@ -108,14 +109,10 @@ export class ClientClusterAdmin implements ClusterAdmin {
     { validateOnly }: Validation,
   ): Promise<void> {
     await this.#checkGate(topic, { alterConfigs: changes.map(({ name }) => name) })
-    const configs = changes.map(({ name, operation, value }) => ({
-      name,
-      configOperation: CONFIG_OPERATIONS[operation],
-      value,
-    }))
-    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic, configs }]
-    const response = await forRest(send(this.#options.client, IncrementalAlterConfigsApi, { resources, validateOnly }))
-    succeeded(response.responses[0])
+    const values = changes.map(({ name, operation, value }) => [name, operation === 'DELETE' ? null : value] as const)
+    await this.#change((to, signal) =>
+      alterTopicConfigs(to, [{ name: topic, changes: values }], { validateOnly, signal }),
+    )
   }
 
   async createPartitions(name: string, count: number): Promise<void> {
@@ -127,9 +124,7 @@ export class ClientClusterAdmin implements ClusterAdmin {
 
   async deleteTopic(name: string): Promise<void> {
     await this.#checkGate(name, 'delete-topic')
-    const request = { topics: [], topicNames: [name], timeoutMs: this.#timeoutMs }
-    const versions = { min: 1, max: 5 }
-    succeeded((await forRest(send(this.#options.client, DeleteTopicsApi, request, { versions }))).responses[0])
+    await this.#change((to, signal) => deleteTopics(to, [name], { timeoutMs: this.#timeoutMs, signal }))
     await this.#propagated(name, topic => topic === undefined)
   }
 
@@ -138,14 +133,19 @@ export class ClientClusterAdmin implements ClusterAdmin {
     { validateOnly }: Validation,
   ): Promise<CreateTopicsResponse['topics'][number]> {
     const topic = {
-      name: request.name,
-      numPartitions: request.partitions ?? -1,
+      ...request,
+      partitions: request.partitions ?? -1,
       replicationFactor: request.replicationFactor ?? -1,
-      assignments: [...request.assignments].map(([partitionIndex, brokerIds]) => ({ partitionIndex, brokerIds })),
-      configs: [...request.configs].map(([name, value]) => ({ name, value })),
     }
-    const creation = { topics: [topic], timeoutMs: this.#timeoutMs, validateOnly }
-    return succeeded((await forRest(send(this.#options.client, CreateTopicsApi, creation))).topics[0])
+    return await this.#change((to, signal) =>
+      createTopics(to, [topic], { validateOnly, timeoutMs: this.#timeoutMs, signal }),
+    )
+  }
+
+  async #change<Result extends ApiError>(
+    request: (to: Connection, signal: AbortSignal) => Promise<readonly Result[]>,
+  ): Promise<Result> {
+    return succeeded((await forRest(sendToController(this.#options.client, request)))[0])
   }
 
   async #checkGate(name: string, write: ClientWrite): Promise<void> {
