@@ -151,6 +151,11 @@ export async function streamsClassPath(version: KafkaVersion): Promise<string> {
   return `${classes}:${jars}`
 }
 
+/** Folder with the classes of the broker plugins whose sources are in `folder`. */
+export async function pluginClasses(version: KafkaVersion, folder: string): Promise<string> {
+  return compiled(version, await javaFiles(folder), join(await kafkaJars(version), '*'))
+}
+
 /** Folder with the classes of these sources. */
 async function compiled(version: KafkaVersion, sources: readonly string[], classPath: string): Promise<string> {
   const hash = createHash('sha256')
