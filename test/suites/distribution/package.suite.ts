@@ -86,6 +86,7 @@ test('an older Node that cannot download Node 24 reports the cause and the remed
   )
   equal(status, 1)
   match(stderr, /^Error: lockstep needs Node 24\.12 or newer, this is 24\.11\.1, .*cannot run npm.*Install Node 24/m)
+  ok(!readdirSync(unpacked).includes('.cache'), 'a failed download leaves nothing in the package')
 })
 
 /** A node of the package; resolves when it is ready. */
