@@ -194,9 +194,9 @@ export class Engine implements api.LinkEngine {
     return this.#coordinatorship.whyNotHeld
   }
 
-  /** True until the link state is replayed and, if this node leads it, taken over. */
-  get isLoading(): boolean {
-    return this.#coordinatorship.isLoading
+  /** Undefined once the link state is replayed and, if this node leads it, taken over. */
+  get whyLoading(): string | undefined {
+    return this.#coordinatorship.whyLoading
   }
 
   /** The errors that keep links from working on this node, for its health. */

@@ -176,3 +176,15 @@ test('a term is taken over however soon after the previous change it is offered'
     await coordinatorship.stop()
   }
 })
+
+test('a node reports whether link requests wait for the replay or for a takeover', async () => {
+  const { coordinatorship, change } = fixture()
+  equal(coordinatorship.whyLoading, 'the link state is being replayed')
+  await coordinatorship.start()
+  equal(coordinatorship.whyLoading, undefined)
+  const takenOver = change(2)
+  equal(coordinatorship.whyLoading, 'this node is taking over as link coordinator')
+  await takenOver
+  equal(coordinatorship.whyLoading, undefined)
+  await coordinatorship.stop()
+})

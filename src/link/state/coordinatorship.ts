@@ -55,14 +55,15 @@ export class Coordinatorship {
     return this.#term !== undefined && this.#term === this.#offered
   }
 
-  /** True until the state is replayed and, if this node leads it, taken over. */
-  get isLoading(): boolean {
-    return !this.#isReplayed || (this.#offered !== undefined && !this.isHeld)
+  /** What link requests wait for. Undefined once the state is replayed and, if this node leads it, taken over. */
+  get whyLoading(): string | undefined {
+    if (!this.#isReplayed) return 'the link state is being replayed'
+    return this.#offered === undefined || this.isHeld ? undefined : 'this node is taking over as link coordinator'
   }
 
   /** Why link requests fail on this node, whichever node coordinates. */
   get fault(): string | undefined {
-    if (this.isLoading) return this.#lastError && `the link state cannot be loaded: ${this.#lastError}`
+    if (this.whyLoading) return this.#lastError && `the link state cannot be loaded: ${this.#lastError}`
     const { vacancy, readError } = this.#options.stateLog.leadership ?? {}
     if (vacancy !== undefined) return `there is no link coordinator: ${vacancy}`
     return readError && `the link state cannot be read from the coordinator: ${readError}`
@@ -70,7 +71,7 @@ export class Coordinatorship {
 
   /** The reason while `isHeld` is false. */
   get whyNotHeld(): string {
-    return this.#isReplayed ? 'this node has not taken over the state topic yet' : 'the link state is being replayed'
+    return this.whyLoading ?? 'this node is not the link coordinator'
   }
 
   /** Resolves after the first attempt to replay and take over. A failed attempt is retried in the background. */

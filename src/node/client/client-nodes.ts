@@ -19,7 +19,7 @@ interface Assignment {
 
 export interface ClientNodeParts extends Assignment {
   readonly membership: Assignment['membership'] & Pick<Membership, 'restUrlOf' | 'coordinatorId'>
-  readonly engine: Pick<Engine, 'ready' | 'replayed' | 'isLoading' | 'statusIsDue' | 'faults'>
+  readonly engine: Pick<Engine, 'ready' | 'whyLoading' | 'statusIsDue' | 'faults'>
   /** Why the destination's metadata is outdated. */
   readonly staleReason: () => string | undefined
   /** Why the link state cannot be written. */
@@ -34,7 +34,7 @@ export function clientHealth({ membership, engine, staleReason, stateBlocker }: 
       // The engine's faults follow from a lost lease.
       const faults = leaseFault === undefined ? engine.faults() : [leaseFault, stateBlocker() ?? []].flat()
       if (faults.length > 0) return faults
-      return engine.isLoading || !engine.replayed ? ['the link state is being replayed'] : statusReasons(engine)
+      return engine.whyLoading === undefined ? statusReasons(engine) : [engine.whyLoading]
     },
   }
 }

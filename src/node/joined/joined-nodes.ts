@@ -20,7 +20,7 @@ export function joinedHealth(of: {
   readonly observer: Pick<MetadataObserver, 'image' | 'failure' | 'clockSkewMs'>
   readonly membership: Pick<ClusterMembership, 'brokerEpoch' | 'isServing' | 'heartbeatAgeMs'>
   readonly heartbeatIntervalMs: number
-  readonly engine: Pick<Engine, 'statusIsDue' | 'isLoading' | 'faults'>
+  readonly engine: Pick<Engine, 'statusIsDue' | 'whyLoading' | 'faults'>
   /** Problems of the disk and the replicas. */
   readonly faults: () => string[]
   readonly rejoining: (image: MetadataImage) => string | undefined
@@ -49,7 +49,7 @@ export function joinedHealth(of: {
     notReadyReasons() {
       const found = faults()
       if (found.length > 0) return found
-      const reason = membershipReason() ?? (engine.isLoading ? 'the link state is being replayed' : undefined)
+      const reason = membershipReason() ?? engine.whyLoading
       return reason === undefined ? statusReasons(engine) : [reason]
     },
   }
