@@ -4,6 +4,7 @@ import { partitionOf } from '../../client/topic-directory.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
+import { isRepartitionTopic } from '../../core/repartition-topics.ts'
 import { SourceError } from '../../core/source-error.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { type DestinationAdapter, MirrorLogConflict, type NodeLog, type PlannedMirror } from '../../link/ports/index.ts'
@@ -94,7 +95,10 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const fence = new ClientFence({ cache, store, principal, likelyPrincipals, allowsIfNoAcl })
   const parts = { ...options, cache, fence, missingOn: topicPermissions(client) }
   const topics = writerTopics(parts)
-  const fillPolicy = (): FillPolicy => options.appender.fillPolicy
+  const fillPolicy = (topicId: Uuid): FillPolicy =>
+    isRepartitionTopic(cache.topicById(topicId)?.name ?? '')
+      ? { ...options.appender.fillPolicy, acceptsFillers: true }
+      : options.appender.fillPolicy
   const appender = openAppender({ ...options.appender, client, membership, store, topics, fillPolicy, clock, logger })
   const calls = new FinishCalls({ appender, membership, send: options.finishAt, clock })
   const admin = new TopicAdmin(client, cache, fence)

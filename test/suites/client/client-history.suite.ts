@@ -284,6 +284,21 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     await assertHoldsExactly(here, 'active', await readCommitted(there, 'active'))
   })
 
+  // Kafka Streams purges right behind its consumer, and the mirror failed whenever it was a moment late.
+  test('an overtaken mirror of a repartition topic continues without consent', async () => {
+    const topic = 'app-words-repartition'
+    await there.createTopic(topic)
+    await link.mirror(topic)
+    for (const start of [90, 190]) {
+      await link.must('pause', [topic])
+      await there.produce(topic, { batch: 10, generate: { count: 100 } })
+      await there.deleteRecords(topic, { 0: start })
+      await link.must('resume', [topic])
+      await eventually(async () => deepStrictEqual(await offsetsOf(here, topic), [start, start + 10]), WAIT)
+      await assertHoldsExactly(here, topic, await readCommitted(there, topic))
+    }
+  })
+
   test('a mirror with independent retention keeps its records, and needs consent for the markers', async () => {
     await there.createTopic('archived')
     await there.produce('archived', { generate: { count: 10 } })

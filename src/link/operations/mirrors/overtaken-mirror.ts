@@ -4,6 +4,7 @@ import { mapBounded } from '../../../core/bounded-work.ts'
 import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
+import { isRepartitionTopic } from '../../../core/repartition-topics.ts'
 import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -22,6 +23,9 @@ export interface Deleted {
 export const ACCEPT_FILLERS = "Stop the mirror's consumers, and resume it with --accept-fillers (accept_fillers)"
 
 const PARALLEL_MAX = 8
+
+export const needsConsent = ({ destination }: Context, { mirrorTopic }: MirrorRecord): boolean =>
+  destination.acceptFillers !== undefined && !isRepartitionTopic(mirrorTopic)
 
 /** By partition. Empty if the source does not respond. */
 export async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, Deleted>> {

@@ -24,7 +24,7 @@ import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
-import { ACCEPT_FILLERS, deletedAtSource, fillersFor } from './overtaken-mirror.ts'
+import { ACCEPT_FILLERS, deletedAtSource, fillersFor, needsConsent } from './overtaken-mirror.ts'
 
 type Context = Pick<
   OperationContext,
@@ -164,7 +164,7 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
   const { health } = runtime
   if (health.state === 'FAILED' && health.failure !== undefined)
     throw linkError('SOURCE_NOT_AVAILABLE', { link, error: linkErrorOf(health.failure), reason: health.message ?? '' })
-  if (record.state === 'PAUSED' && context.destination.acceptFillers) {
+  if (record.state === 'PAUSED' && needsConsent(context, record)) {
     const fillers = fillersFor(context, record, await deletedAtSource(context, record))
     if (fillers !== undefined)
       throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${fillers}. ${ACCEPT_FILLERS}` })

@@ -20,7 +20,7 @@ import {
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { disturbedPartitions, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
-import { ACCEPT_FILLERS, type Deleted, deletedAtSource, fillersFor } from './overtaken-mirror.ts'
+import { ACCEPT_FILLERS, type Deleted, deletedAtSource, fillersFor, needsConsent } from './overtaken-mirror.ts'
 
 type Context = Pick<
   OperationContext,
@@ -64,7 +64,7 @@ function checkFillers(
 ): Pick<ActionResult, 'warnings'> {
   const reason = fillersFor(context, record, deleted)
   if (reason === undefined) return {}
-  if (!acceptFillers && context.destination.acceptFillers)
+  if (!acceptFillers && needsConsent(context, record))
     throw linkError('MIRROR_CANNOT_RESUME', { topic: record.mirrorTopic, reason, remedy: ACCEPT_FILLERS })
   return { warnings: [`${record.mirrorTopic}: ${reason}. Start consumers once the mirror is HEALTHY.`] }
 }
