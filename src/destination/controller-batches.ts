@@ -66,18 +66,25 @@ export const topicGrowths = (controller: Pick<Controller, 'createPartitions'>): 
     { keyOf: ({ name }) => name, sizeOf: ({ newCount }) => newCount },
   )
 
-export function configAlterations(controller: Pick<Controller, 'incrementalAlterConfigs'>): AlterTopicConfigs {
+export function configRequests(
+  controller: Pick<Controller, 'incrementalAlterConfigs'>,
+  options: { readonly validateOnly: boolean },
+): (...request: Parameters<AlterTopicConfigs>) => Promise<ApiError> {
   const alter = batched<ConfigAlteration, ApiError & Pick<ConfigAlteration, 'resource'>>(
-    alterations => controller.incrementalAlterConfigs(alterations, { validateOnly: false }),
+    alterations => controller.incrementalAlterConfigs(alterations, options),
     { keyOf: ({ resource }) => resource.name, sizeOf: ({ changes }) => changes.length },
   )
-  return async (name, values) => {
-    const result = await alter({
+  return (name, values) =>
+    alter({
       resource: { type: ConfigResourceType.TOPIC, name },
       changes: [...values].map(([key, value]) => ({ key, operation: value === null ? 'delete' : 'set', value })),
     })
-    requireSuccess(result, `${[...values.keys()].join(', ')} could not be set`)
-  }
+}
+
+export function configAlterations(controller: Pick<Controller, 'incrementalAlterConfigs'>): AlterTopicConfigs {
+  const alter = configRequests(controller, { validateOnly: false })
+  return async (name, values) =>
+    requireSuccess(await alter(name, values), `${[...values.keys()].join(', ')} could not be set`)
 }
 
 const byPartition = { keyOf: ({ topic, partition }: NamedPartition): string => `${topic}-${partition}` }

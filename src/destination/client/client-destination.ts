@@ -29,7 +29,7 @@ import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
 import { SearchWatch } from './preview/search-watch.ts'
 import { sampleSource } from './preview/source-sample.ts'
-import { clientHandOver } from './stop/client-hand-over.ts'
+import { type ClientHandOverOptions, clientHandOver } from './stop/client-hand-over.ts'
 import { FinishCalls, type FinishCallsOptions } from './stop/finish-calls.ts'
 import { retentionRisks } from './stop/retention-risk.ts'
 import { TopicAdmin } from './topic-admin.ts'
@@ -92,7 +92,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     clock,
     logger,
   })
-  const fence = new ClientFence({ cache, store, principal, likelyPrincipals, allowsIfNoAcl })
+  const fence = new ClientFence({ cache, store, principal, likelyPrincipals, allowsIfNoAcl, clock })
   const parts = { ...options, cache, fence, missingOn: topicPermissions(client) }
   const topics = writerTopics(parts)
   const fillPolicy = (topicId: Uuid): FillPolicy =>
@@ -131,6 +131,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     onDisturbed: topicIds => fence.disturbed(topicIds),
     async onDeleted(topic) {
       searches.forget(topic.topicId)
+      fence.configs.releases.end(topic.topicId)
       if (!coordinates()) return false
       await Promise.all([appender.forget(topic.topicId, topic.partitions), fence.configs.forget(topic)])
       return true
@@ -176,9 +177,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     hasLogin: user => cache.facts.scramUsers.has(user),
     createTopic: (request, how) => admin.create(request, how),
     createPartitions: (topicId, count) => admin.grow(topicId, count),
-    async alterTopicConfigs(topicId, changes) {
-      await cache.configs.alter(cache.requireTopic(topicId), changes)
-    },
+    alterTopicConfigs: async (topicId, changes) => await cache.configs.alter(cache.requireTopic(topicId), changes),
     createAcls: acls => fence.acls.create(acls),
     deleteAcls: acls => fence.acls.delete(acls),
     finishCalls: calls,
@@ -239,13 +238,14 @@ function logOpener(
 }
 
 /** Only the controller can remove a fence, and only for a principal that may change its configs and ACLs. */
-function releaseCheck({ client, clock, cache, fence, missingOn }: Parts): (id: Uuid) => Promise<string | undefined> {
+function releaseCheck({ client, clock, cache, fence, missingOn }: Parts): ClientHandOverOptions['releaseFault'] {
   const controllerFault = controllerCheck(client, clock)
-  return async topicId => {
+  return async (topicId, action) => {
     const fault = await controllerFault()
     if (fault !== undefined) return fault
     const { name } = cache.requireTopic(topicId)
-    const missing = await missingOn(name, ['ALTER_CONFIGS'])
+    // A failover finishes with the fence's configs.
+    const missing = action === 'promote' ? await missingOn(name, ['ALTER_CONFIGS']) : []
     const keepsAcls = !cache.facts.mayAlterAcls && fence.deniedWriters(name).length > 0
     const cause = missing[0] ?? (keepsAcls ? missingPermission({ operation: 'ALTER', resource: 'CLUSTER' }) : undefined)
     return cause && `the write fence cannot be removed, because ${cause}`

@@ -3,6 +3,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { messageOf } from '../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
 import type { CreateTopicResult } from '../../link/ports/index.ts'
+import type { ApiError } from '../../metadata/api-error.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { creationFailures } from '../cluster-destination.ts'
 import { requireSuccess } from '../controller-batches.ts'
@@ -30,20 +31,12 @@ export class TopicAdmin {
 
   async create(request: TopicRequest, { validateOnly }: { validateOnly: boolean }): Promise<CreateTopicResult> {
     const { name, partitions } = request
-    const { acls, configs } = this.#fence
-    const fenced = { ...request, configs: configs.configsOf(request.configs) }
+    const { acls } = this.#fence
     const predecessor = this.#cache.topics.byName(name)
-    // An invalid value that the fence overrides would block the release. And the cache may lack a new topic of this
-    // name, whose producers the fence would interrupt.
-    const refusal = await failureOf(this.#validate(request), 'failed')
-    if (refusal) return refusal
-    if (validateOnly)
-      return (
-        (await failureOf(this.#validate(fenced), 'failed')) ?? {
-          ok: true,
-          topic: { name, topicId: ZERO_UUID, partitions },
-        }
-      )
+    // The cache may lack a new topic of this name, whose producers the fence would interrupt.
+    const fenced = await this.#validated(request)
+    if ('ok' in fenced) return fenced
+    if (validateOnly) return { ok: true, topic: { name, topicId: ZERO_UUID, partitions } }
     if (predecessor) this.#cache.topics.remove(predecessor)
     try {
       // The ACLs come first, so that clients can never write to the topic.
@@ -52,7 +45,10 @@ export class TopicAdmin {
       await acls.release(name)
       return { ok: false, reason: 'failed', message: messageOf(error) }
     }
-    const failure = await failureOf(this.#create(fenced), 'unknown')
+    const failure = await this.#create(fenced).then(
+      result => (result.errorCode === ErrorCode.NONE ? undefined : failureOf(result)),
+      (error): Failure => ({ ok: false, reason: 'unknown', message: messageOf(error) }),
+    )
     if (failure && failure.reason !== 'unknown') await acls.release(name)
     return failure ?? (await this.#learn(fenced))
   }
@@ -69,6 +65,21 @@ export class TopicAdmin {
     throw new Error(`${failure}: no broker shows them yet`)
   }
 
+  /** The request with the fence's configs, as far as the cluster accepts them. */
+  async #validated(request: TopicRequest): Promise<TopicRequest | Failure> {
+    let last: ApiError | undefined
+    try {
+      const found = await this.#fence.configs.configsOf(request.configs, async configs => {
+        last = undefined
+        last = await this.#validate({ ...request, configs })
+        return last
+      })
+      return 'refusal' in found ? failureOf(found.refusal) : { ...request, configs: found.configs }
+    } catch (error) {
+      return last ? failureOf(last) : { ok: false, reason: 'failed', message: messageOf(error) }
+    }
+  }
+
   async #learn({ name, partitions, configs }: TopicRequest): Promise<CreateTopicResult> {
     const shown = await this.#cache.topics.awaitPartitions(name, partitions)
     if (!shown) return { ok: false, reason: 'unknown', message: 'no broker shows the new topic yet' }
@@ -79,16 +90,8 @@ export class TopicAdmin {
   }
 }
 
-async function failureOf(sent: ReturnType<Creation>, withoutResponse: Failure['reason']): Promise<Failure | undefined> {
-  try {
-    const { errorCode, errorMessage } = await sent
-    if (errorCode === ErrorCode.NONE) return undefined
-    return {
-      ok: false,
-      reason: creationFailures.get(errorCode) ?? 'failed',
-      message: errorMessage ?? errorName(errorCode),
-    }
-  } catch (error) {
-    return { ok: false, reason: withoutResponse, message: messageOf(error) }
-  }
-}
+const failureOf = ({ errorCode, errorMessage }: ApiError): Failure => ({
+  ok: false,
+  reason: creationFailures.get(errorCode) ?? 'failed',
+  message: errorMessage ?? errorName(errorCode),
+})

@@ -370,3 +370,17 @@ test('the dry run of a failover warns if no Kafka broker responds, and that of a
   match((await fence.preview(orders, 'failover')).warnings.join(), /no Kafka broker responds to this node: .*refused/)
   await rejects(fence.preview(orders, 'promote'), /refused/)
 })
+
+test('a handover keeps the nearest size limit that a policy accepts, but does not end with that of the fence', async () => {
+  const { cluster, fence } = fixture()
+  await fence.restore(orders)
+  const configs = new Map([['max.message.bytes', '10485760']])
+  cluster.refuses = key => key === 'max.message.bytes'
+  equal((await fence.releases.check(orders, configs)).blocker?.kept, '78')
+  await rejects(fence.handOver(request(fence, { configs })), /the write fence cannot be removed.*max.message.bytes=78/)
+
+  cluster.refuses = (_, value) => Number(value) > 8_388_608
+  equal((await fence.releases.check(orders, configs, 0)).blocker, undefined)
+  match(String(await fence.handOver(request(fence, { configs }))), /--config max.message.bytes=10485760/)
+  deepEqual(cluster.configs.get('orders'), { 'max.message.bytes': '8388608' })
+})

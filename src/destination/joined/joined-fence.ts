@@ -3,16 +3,19 @@
  * topic configs and ACLs block them, even while no node runs. Must be subscribed to the controller.
  */
 import type { Uuid } from '../../core/uuid.ts'
-import type {
-  ExternalFence,
-  FenceAcl,
-  FenceAdmin,
-  FenceChange,
-  FenceKind,
-  ForwardingFence,
-  HandOverCompletion,
-  HandOverPreview,
-  LeadershipTransfer,
+import {
+  blockerText,
+  type ExternalFence,
+  type FenceAcl,
+  type FenceAdmin,
+  type FenceChange,
+  type FenceKind,
+  type ForwardingFence,
+  type HandOverCompletion,
+  type HandOverPreview,
+  type LeadershipTransfer,
+  type RefusedConfig,
+  refusalWarnings,
 } from '../../link/ports/index.ts'
 import { type AclEntry, AclPermission } from '../../metadata/acl.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
@@ -24,14 +27,10 @@ import {
   type MetadataImage,
   type TopicImage,
 } from '../../metadata/metadata-image.ts'
-import {
-  type AlterTopicConfigs,
-  aclCreations,
-  aclDeletions,
-  type Command,
-  configAlterations,
-  requireSuccess,
-} from '../controller-batches.ts'
+import { type ConfigChanges, SIZE_LIMIT } from '../accepted-configs.ts'
+import { changeConfigs } from '../config-changes.ts'
+import { aclCreations, aclDeletions, type Command, configRequests, requireSuccess } from '../controller-batches.ts'
+import { type PlannedRelease, ReleaseValidator } from '../release-checks.ts'
 import {
   type ClusterSecurity,
   fenceAclsOf,
@@ -57,6 +56,8 @@ export interface JoinedFenceOptions extends TopicHandOverOptions {
   readonly security: ClusterSecurity | undefined
   /** The kind of the topic's fence, according to the link state. */
   readonly kindOf: (topicId: Uuid) => FenceKind
+  /** The brokers' default of a topic config. */
+  readonly defaultOf?: (key: string) => string | null | undefined
 }
 
 type Listener = (topicIds: readonly Uuid[]) => void
@@ -69,11 +70,14 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     risks: mirrors => forwardingRisks(this.#options.controller.image, mirrors),
     presentAcls: topic => fenceAclsOf(this.#options.controller.image, topic, this.#options.security).map(nameOf),
   }
+  readonly releases: ReleaseValidator
   readonly #options: JoinedFenceOptions
   readonly #handOver: TopicHandOver
   readonly #takeover: TopicTakeover
   readonly #propagation: HandOverPropagation
-  readonly #setConfigs: AlterTopicConfigs
+  readonly #alter: ReturnType<typeof configRequests>
+  readonly #validate: ReturnType<typeof configRequests>
+  readonly #limits = new Map<string, number>()
   readonly #createAcl: Command<AclEntry>
   readonly #deleteAcl: Command<AclEntry>
   readonly #listeners = new Set<Listener>()
@@ -83,7 +87,10 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     this.#handOver = new TopicHandOver(options)
     this.#takeover = new TopicTakeover(options)
     this.#propagation = new HandOverPropagation(options)
-    this.#setConfigs = configAlterations(options.controller)
+    this.#alter = configRequests(options.controller, { validateOnly: false })
+    this.#validate = configRequests(options.controller, { validateOnly: true })
+    const plan = (topicId: Uuid, intended: ReadonlyMap<string, string>) => this.#planRelease(topicId, intended)
+    this.releases = new ReleaseValidator({ plan, blocksWrites, clock: options.clock })
     this.#createAcl = aclCreations(options.controller.acls)
     this.#deleteAcl = aclDeletions(options.controller.acls)
   }
@@ -111,7 +118,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const wanted = kind === 'forwarding' ? new Map([...fenceConfigs, ...forwardingConfigs]) : fenceConfigs
     const configs = missingConfigs(controller.image, topic.name, wanted)
     const acls = kind === 'standard' ? missingAcls(controller.image, topic.name, security) : []
-    if (configs.size > 0) await this.#setConfigs(topic.name, configs)
+    await this.#setConfigs(topic.name, configs)
     await this.#createAcls(acls)
     return [...configs.keys(), ...acls.map(textOf)]
   }
@@ -122,11 +129,11 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const topic = controller.image.topics.get(topicId)?.name
     if (topic === undefined) return
     if (kind === 'forwarding') {
-      await this.#replaceConfigs(topic, forwardingConfigs.keys(), forwardingConfigs)
+      await this.#setConfigs(topic, this.#changes(topic, forwardingConfigs.keys(), forwardingConfigs))
       await this.#deleteAcls(topic, keptAcls)
     } else {
       await this.#createAcls(missingAcls(controller.image, topic, security))
-      await this.#replaceConfigs(topic, forwardingConfigs.keys(), configs)
+      await this.#setConfigs(topic, this.#changes(topic, forwardingConfigs.keys(), configs))
     }
   }
 
@@ -173,6 +180,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   }
 
   onImage(image: MetadataImage, delta: MetadataDelta): void {
+    for (const topicId of delta.changedTopics.keys()) if (!image.topics.has(topicId)) this.releases.end(topicId)
     if (this.#listeners.size === 0) return
     const touched = new Set(delta.changedTopics.keys())
     for (const { type, name } of delta.changedConfigs) {
@@ -212,28 +220,60 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const warnings = await this.#handOver.handOver(request, forwards ? unfence : undefined)
     const topic = this.#options.controller.image.topics.get(request.topicId)
     if (!topic) return warnings
-    await this.#takeOff(topic, request)
+    const refused = await this.#takeOff(topic, request)
     await this.#handOver.grow(request)
-    return [...warnings, ...(await this.#propagation.wait(topic.id, silent))]
+    return [...refusalWarnings(topic.name, refused), ...warnings, ...(await this.#propagation.wait(topic.id, silent))]
   }
 
-  async #takeOff(topic: TopicImage, { configs: meant, keepsAllow }: HandOverCompletion): Promise<void> {
+  async #takeOff(
+    topic: TopicImage,
+    { configs: meant, keepsAllow }: HandOverCompletion,
+  ): Promise<readonly RefusedConfig[]> {
     const kind = this.#options.kindOf(topic.id)
-    await this.#replaceConfigs(topic.name, overriddenKeys(kind), meant)
+    const { target, changes } = this.#planRelease(topic.id, meant)
+    const refused = await changeConfigs(target, changes)
+    this.releases.end(topic.id, refused)
+    const blocker = refused.find(blocksWrites)
+    if (blocker) throw new Error(blockerText(blocker))
     // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
     if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keepsAllow ? ['allow'] : [])
+    return refused
+  }
+
+  #planRelease(topicId: Uuid, intended: ReadonlyMap<string, string>): PlannedRelease {
+    const { controller, kindOf } = this.#options
+    const name = controller.image.topics.get(topicId)?.name
+    if (name === undefined) throw new Error(`topic ${topicId} does not exist on this cluster`)
+    return {
+      changes: this.#changes(name, overriddenKeys(kindOf(topicId)), intended),
+      target: {
+        overrides: this.#overrides(name),
+        defaultOf: key => this.#options.defaultOf?.(key),
+        limits: this.#limits,
+        validate: changes => this.#validate(name, changes),
+        alter: changes => this.#alter(name, changes),
+      },
+    }
+  }
+
+  #overrides(topic: string): ReadonlyMap<string, string> {
+    return configOverrides(this.#options.controller.image, { type: ConfigResourceType.TOPIC, name: topic })
   }
 
   /** Sets the overrides of `keys` to `values`, and deletes those that have no value. */
-  async #replaceConfigs(topic: string, keys: Iterable<string>, values: ReadonlyMap<string, string>): Promise<void> {
-    const overrides = configOverrides(this.#options.controller.image, { type: ConfigResourceType.TOPIC, name: topic })
-    const changes = new Map(
+  #changes(topic: string, keys: Iterable<string>, values: ReadonlyMap<string, string>): ConfigChanges {
+    const overrides = this.#overrides(topic)
+    return new Map(
       [...keys].flatMap(key => {
         const value = values.get(key)
         return overrides.get(key) === value ? [] : [[key, value ?? null]]
       }),
     )
-    if (changes.size > 0) await this.#setConfigs(topic, changes)
+  }
+
+  async #setConfigs(topic: string, changes: ConfigChanges): Promise<void> {
+    if (changes.size > 0)
+      requireSuccess(await this.#alter(topic, changes), `${[...changes.keys()].join(', ')} could not be set`)
   }
 
   /**
@@ -248,6 +288,8 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
       if (!kept.includes(nameOf(acl))) requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
   }
 }
+
+const blocksWrites = ({ key, kept }: RefusedConfig): boolean => key === SIZE_LIMIT && kept === fenceConfigs.get(key)
 
 const nameOf = (acl: AclEntry): FenceAcl => (acl.permissionType === AclPermission.DENY ? 'deny' : 'allow')
 

@@ -1,6 +1,7 @@
 /** Two optional abilities of a destination: a write fence in the cluster, and the takeover of an ordinary topic. */
 import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding } from './acl-ports.ts'
+import type { ReleaseChecks } from './refused-configs.ts'
 import type { AbortedTransactions } from './transaction-ports.ts'
 
 /**
@@ -38,6 +39,8 @@ export interface FenceChange {
 export interface ExternalFence {
   /** Topic configs that the fence overrides while mirroring. The mirror's record keeps the intended values. */
   readonly overriddenConfigs: ReadonlySet<string>
+  /** Absent if the cluster accepts every config at a release. */
+  readonly releases?: ReleaseChecks | undefined
   /** Reports the topics whose fence may have changed. Returns the function that unsubscribes. */
   onDisturbed(listener: (topicIds: readonly Uuid[]) => void): () => void
   /** True if the partition was reassigned so that no Lockstep node can mirror it. */

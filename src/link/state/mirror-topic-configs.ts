@@ -70,18 +70,39 @@ export class MirrorTopicConfigs {
     const keys = this.#overriddenOf(topicId)
     const overridden = [...changes].filter(([key]) => record && keys.has(key))
     const own = new Map([...changes].filter(([key]) => !record || !keys.has(key)))
-    if (own.size > 0) await this.#admin().alterTopicConfigs(topicId, own)
+    // The record comes first. Otherwise one refused config would leave a stop with an outdated retention.
     if (record && overridden.length > 0) await this.#changes.update(record, now => withConfigs(now, overridden))
+    if (own.size > 0) await this.#alterEach(topicId, own)
     const inherited = this.#inheritedRetention(key => own.get(key) === null)
     const mirror = inherited.length > 0 ? this.#fenced(topicId) : undefined
     if (mirror) await this.#changes.update(mirror, now => withConfigs(now, inherited))
     if (overridden.length > 0) await this.updateFence(topicId)
   }
 
-  /** Passes the intended values to a fence whose own values depend on them. */
+  /** One refused config must not hold back the others. Only a response of the cluster has an error code as its cause. */
+  async #alterEach(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void> {
+    try {
+      await this.#admin().alterTopicConfigs(topicId, changes)
+    } catch (error) {
+      if (changes.size === 1 || !(error instanceof Error && typeof error.cause === 'number')) throw error
+      const alterations = [...changes].map(change => this.#admin().alterTopicConfigs(topicId, new Map([change])))
+      for (const result of await Promise.allSettled(alterations)) if (result.status === 'rejected') throw result.reason
+    }
+  }
+
+  /**
+   * Passes the intended values to a fence whose own values depend on them, and tries their release for the mirror's
+   * health. It leaves a stopping mirror alone, because a refusal of the fence's values must not block the stop.
+   */
   async updateFence(topicId: Uuid): Promise<void> {
     const record = this.#fenced(topicId)
-    if (record && isFenced(record)) await this.#admin().fence?.follow?.(topicId, record.trueConfigs)
+    if (!record || !isFenced(record) || record.stopping) return
+    try {
+      await this.#admin().fence?.follow?.(topicId, record.trueConfigs)
+    } finally {
+      // The next call repeats a check that an outage has ended.
+      this.#destination.fence?.releases?.check(topicId, record.trueConfigs).catch(() => {})
+    }
   }
 
   /** The overrides to set, or to delete (null), to reach these effective values. Unknown keys are skipped. */

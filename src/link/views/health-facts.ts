@@ -43,6 +43,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     tombstoneRisk: tombstoneRisk(context, record, live),
     fillerWarning: record.state === 'STOPPED' ? undefined : context.destination.fillerWarning?.(record.topicId),
     searchWarning: context.destination.searchWarning?.(record.topicId),
+    refusedConfigs: context.destination.fence?.releases?.refused(record.topicId),
     strandedRecords: runtime?.stranded.of(record)?.records,
     mayBeRetried: runtime?.stranded.of(record)?.mayBeRetried,
   })

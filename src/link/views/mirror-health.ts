@@ -4,7 +4,14 @@ import { listed } from '../../core/listed.ts'
 import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import { type HealthCode, type HealthReason, healthCodes, type MirrorHealth } from '../api/health-api.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
-import type { BrokerReplica, PartitionReplicas, RateLimit } from '../ports/index.ts'
+import {
+  type BrokerReplica,
+  type PartitionReplicas,
+  type RateLimit,
+  REFUSAL_REMEDY,
+  type RefusedConfig,
+  refusalText,
+} from '../ports/index.ts'
 
 /** A mirror that keeps up with live traffic stays far below these, so its health does not flap. */
 const LAGGING_MS = 30_000
@@ -42,6 +49,8 @@ export interface MirrorFacts {
   readonly tombstoneRisk?: string | undefined
   readonly fillerWarning?: string | undefined
   readonly searchWarning?: string | undefined
+  /** What the destination would refuse when the mirror stops. */
+  readonly refusedConfigs?: readonly RefusedConfig[] | undefined
   readonly strandedRecords?: number | undefined
   readonly mayBeRetried?: boolean | undefined
 }
@@ -87,6 +96,8 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
   if (facts.transition !== undefined) yield ['IN_TRANSITION', facts.transition]
   if (facts.tombstoneRisk !== undefined) yield ['TOMBSTONES_AT_RISK', facts.tombstoneRisk]
   if (facts.fillerWarning !== undefined) yield ['VISIBLE_FILLERS', facts.fillerWarning]
+  if (facts.refusedConfigs?.length)
+    yield ['CONFIG_REFUSED', `${refusalText(facts.refusedConfigs, 'would stop with')}. ${REFUSAL_REMEDY}`]
   if (facts.stateBlocker !== undefined)
     yield ['LINK_STATE_BLOCKED', `mirror actions cannot be recorded: ${facts.stateBlocker}`]
   if (!facts.isCoordinator)

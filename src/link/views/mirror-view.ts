@@ -206,6 +206,7 @@ const advisories: ReadonlySet<HealthCode> = new Set([
   'LINK_STATE_BLOCKED',
   'BROKER_OUT_OF_SYNC',
   'TOMBSTONES_AT_RISK',
+  'CONFIG_REFUSED',
   'TASK_FAILING',
   'LAGGING',
   'NOT_CAUGHT_UP',

@@ -59,7 +59,8 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   const allowsIfNoAcl = file.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true'
   const security = hasAuthorizer ? { allowsIfNoAcl } : undefined
   const kindOf = (topicId: Uuid) => fences().kindOf(topicId)
-  const fence = new JoinedFence({ brokerId, controller, client, replicas, security, kindOf, clock, logger })
+  const defaultOf = (key: string): string | null | undefined => destination.defaultTopicConfig(key)
+  const fence = new JoinedFence({ brokerId, controller, client, replicas, security, kindOf, defaultOf, clock, logger })
   const forwards = (topicId: Uuid) => kindOf(topicId) === 'forwarding' && fences().isMirroring(topicId)
   const epochBump = new EpochBump({ brokerId, controller, forwards, logger })
   const mirroredIds = mirroredProducerIds({

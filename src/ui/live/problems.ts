@@ -52,6 +52,7 @@ const WORDS: Readonly<Record<string, string>> = {
   TOMBSTONES_AT_RISK: 'with tombstones at risk',
   VISIBLE_FILLERS: 'with visible fillers',
   TIME_SEARCH_FAILS: 'with failing searches by time',
+  CONFIG_REFUSED: 'with a refused config',
   TASK_FAILING: 'with a failing task',
   LAGGING: 'lagging',
   NOT_CAUGHT_UP: 'catching up',

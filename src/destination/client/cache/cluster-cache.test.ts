@@ -73,8 +73,8 @@ test('a creation whose response was lost has an unknown outcome, and stays fence
   const bench = await ClientBench.start(t)
   const destination = await bench.open()
   let responses = 0
-  bench.interceptions.set(CreateTopicsApi.key, () => {
-    if (++responses === 2) throw new ConnectionError('closed', 'the connection was closed')
+  bench.interceptions.set(CreateTopicsApi.key, (_response, _broker, { validateOnly }: { validateOnly: boolean }) => {
+    if (!validateOnly && responses++ === 0) throw new ConnectionError('closed', 'the connection was closed')
   })
   const request = { name: 'orders', partitions: 1, replicationFactor: 1, configs: new Map() }
   const result = await destination.createTopic(request, { validateOnly: false })
@@ -127,7 +127,7 @@ test('the number of requests does not grow with the topics', async t => {
     await requestsOf(() => Promise.all(topicIds().map(topicId => destination.fence?.restore(topicId)))),
     await requestsOf(() => Promise.all(topicIds().map(topicId => release(destination, topicId)))),
   ]
-  deepEqual(counts, [4, 3, 0, 3])
+  deepEqual(counts, [5, 3, 0, 4])
 })
 
 test('a node starts without Describe on the cluster, where Kafka does not respond to a null list of users', async t => {

@@ -8,7 +8,9 @@ import { Batcher } from '../../../core/batcher.ts'
 import { chunksOf } from '../../../core/chunks.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { DestinationTopic } from '../../../link/ports/index.ts'
+import type { ApiError } from '../../../metadata/api-error.ts'
 import { ConfigSource } from '../../../metadata/config-resolution.ts'
+import { explained } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { requireSuccess } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
@@ -24,6 +26,7 @@ export class ConfigCache {
   readonly #client: KafkaClient
   readonly #propagation: Propagation
   readonly #alter: ReturnType<typeof configAlterations>
+  readonly #validate: ReturnType<typeof configAlterations>
   readonly #describeAt: BrokerCall<{ name: string; keys: string[] }, Overrides>
   /** In the order of their last poll. The value is undefined if the principal may not describe the configs. */
   readonly #overrides = new Map<Uuid, Overrides | undefined>()
@@ -37,6 +40,7 @@ export class ConfigCache {
     this.#client = client
     this.#propagation = propagation
     this.#alter = configAlterations(client, underLease)
+    this.#validate = configAlterations(client, send => send(), true)
     this.#describeAt = perBroker(client.connections, {
       keyOf: ({ name }) => name,
       async send(connection, items) {
@@ -91,15 +95,28 @@ export class ConfigCache {
     })
   }
 
-  /** Resolves to the brokers that have not confirmed the change. Rejects with the controller's reason. */
-  async alter({ name, topicId }: Topic, changes: ConfigChanges): Promise<number[]> {
+  async validate({ name }: Topic, changes: ConfigChanges): Promise<ApiError> {
+    return explained(await this.#validate({ name, changes }), { operation: 'ALTER_CONFIGS', resource: 'TOPIC', name })
+  }
+
+  /** Rejects with the controller's reason. */
+  async alter(topic: Topic, changes: ConfigChanges): Promise<void> {
+    requireSuccess(await this.send(topic, changes), `${[...changes.keys()].join(', ')} could not be set`)
+  }
+
+  /** Resolves to the controller's result, and the brokers that have not confirmed the change. */
+  async send({ name, topicId }: Topic, changes: ConfigChanges): Promise<ApiError & { readonly behind: number[] }> {
     const keys = [...changes.keys()]
     this.#changing.set(topicId, (this.#changing.get(topicId) ?? 0) + 1)
     try {
-      requireSuccess(await this.#alter({ name, changes }), `${keys.join(', ')} could not be set`)
+      const result = await this.#alter({ name, changes })
+      if (result.errorCode !== ErrorCode.NONE) return { ...result, behind: [] }
       const known = this.#overrides.get(topicId)
       if (known) this.#overrides.set(topicId, applied(known, changes))
-      return await this.#propagation.wait(async id => shows(await this.#describeAt(id, { name, keys }), changes))
+      const behind = await this.#propagation.wait(async id =>
+        shows(await this.#describeAt(id, { name, keys }), changes),
+      )
+      return { ...result, behind }
     } finally {
       const others = (this.#changing.get(topicId) ?? 1) - 1
       if (others > 0) this.#changing.set(topicId, others)

@@ -42,6 +42,7 @@ test('a stop is blocked while the configs or the ACLs of the fence could not be 
 
   reportOnTopics(bench, allBut(AclOperation.ALTER_CONFIGS))
   match(String(await blocker()), /lacks ALTER_CONFIGS on the topic orders/)
+  equal((await destination.handOver.preview(fenced, 'failover')).blockers.size, 0)
   bench.interceptions.clear()
 
   bench.interceptions.set(DescribeClusterApi.key, (response: DescribeClusterResponse) => ({

@@ -9,9 +9,12 @@ import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { silentLogger as logger } from '../../../core/logger.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
+import type { ApiError } from '../../../metadata/api-error.ts'
 import { StandardAuthorizer } from '../../../metadata/standard-authorizer.ts'
 import type { SendOptions } from '../../../network/broker-connection.ts'
 import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
+import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
 import { type ClientDestination, type ClientDestinationOptions, openClientDestination } from '../client-destination.ts'
 import type { Membership, Store } from '../members/members.ts'
@@ -47,6 +50,8 @@ export class ClientBench {
   readonly sent: number[] = []
   /** By API key. It returns the response that the adapter gets, or throws. */
   readonly interceptions = new Map<number, Interception>()
+  /** Why the cluster refuses these configs of a new topic, or these changes. */
+  policy: (configs: ReadonlyMap<string, string | null>, topic: string) => ApiError | undefined = () => undefined
   readonly leadership: { term: number | undefined } = { term: 1 }
   hasLease = true
   readonly #opened: { close(): Promise<void> }[] = []
@@ -122,6 +127,22 @@ export class ClientBench {
     return client
   }
 
+  /** A test with a policy changes one topic at a time. */
+  #refusal(apiKey: number, request: unknown): unknown {
+    type Entries = readonly { name: string; value: string | null }[]
+    const judge = (configs: Entries, topic: string) =>
+      this.policy(new Map(configs.map(({ name, value }) => [name, value])), topic)
+    if (apiKey === CreateTopicsApi.key) {
+      const [topic] = (request as { topics: { name: string; configs: Entries }[] }).topics
+      const error = topic && judge(topic.configs, topic.name)
+      return error && { topics: [{ name: topic.name, ...error }] }
+    }
+    if (apiKey !== IncrementalAlterConfigsApi.key) return undefined
+    const [resource] = (request as { resources: { resourceName: string; configs: Entries }[] }).resources
+    const error = resource && judge(resource.configs, resource.resourceName)
+    return error && { responses: [{ resourceName: resource.resourceName, ...error }] }
+  }
+
   #connection(brokerId: number): object {
     const versionFor = (apiKey: number, range?: { readonly max: number }): number | undefined => {
       const served = this.node.broker.served.get(apiKey)
@@ -130,7 +151,8 @@ export class ClientBench {
     const send = async (api: Api<unknown, unknown, unknown, unknown>, request: unknown, options: SendOptions = {}) => {
       const { version = versionFor(api.key) ?? 0 } = options
       this.sent.push(api.key)
-      const served = await this.node.call(api, request, { version, client: clientOf('link') })
+      const served =
+        this.#refusal(api.key, request) ?? (await this.node.call(api, request, { version, client: clientOf('link') }))
       const response = api.key === MetadataApi.key ? withBothBrokers(served as MetadataResponse) : served
       const intercepted = await this.interceptions.get(api.key)?.(response as never, brokerId, request as never)
       return { version, response: intercepted ?? response, release: () => {} }

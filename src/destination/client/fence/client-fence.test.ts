@@ -37,10 +37,8 @@ test('a mirror overrides the configs that would change its records, until its re
   const topicId = await createMirror(destination, 'orders', { ...intended, 'segment.ms': '5000' })
   deepEqual(overridesOf(bench, 'orders'), {
     'cleanup.policy': 'compact,delete',
-    'compression.type': 'producer',
     'max.message.bytes': '1050576',
     'message.timestamp.after.max.ms': '9223372036854775807',
-    'message.timestamp.before.max.ms': '9223372036854775807',
     'message.timestamp.type': 'CreateTime',
     'retention.bytes': '-1',
     'retention.ms': '-1',

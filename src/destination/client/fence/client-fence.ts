@@ -1,4 +1,5 @@
 /** The write fence of client mode: the configs that keep a mirror exact, and the ACLs that keep it read-only. */
+import type { Clock } from '../../../core/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type {
   AclBinding,
@@ -6,6 +7,7 @@ import type {
   ExternalFence,
   FenceAdmin,
   HandOverCompletion,
+  ReleaseChecks,
 } from '../../../link/ports/index.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import { AclFence, type AclFenceOptions } from './acl-fence.ts'
@@ -17,14 +19,16 @@ export class ClientFence implements ExternalFence, FenceAdmin {
   readonly configs: ConfigFence
   readonly acls: AclFence
   readonly overriddenConfigs: ReadonlySet<string>
+  readonly releases: ReleaseChecks
   readonly #cache: ClusterCache
   /** A check that began before a release must not put the fence back. A released topic never becomes a mirror again. */
   readonly #released = new Set<Uuid>()
   readonly #listeners = new Set<Listener>()
 
-  constructor(options: AclFenceOptions & { readonly cache: ClusterCache }) {
+  constructor(options: AclFenceOptions & { readonly cache: ClusterCache; readonly clock: Clock }) {
     this.#cache = options.cache
-    this.configs = new ConfigFence(options.cache, options.store)
+    this.configs = new ConfigFence(options.cache, options.store, options.clock)
+    this.releases = this.configs.releases
     this.acls = new AclFence(options)
     this.overriddenConfigs = this.configs.keys
   }
@@ -77,9 +81,9 @@ export class ClientFence implements ExternalFence, FenceAdmin {
   async release({ topicId, configs }: Pick<HandOverCompletion, 'topicId' | 'configs'>): Promise<string[]> {
     this.#released.add(topicId)
     const topic = this.#cache.requireTopic(topicId)
-    const behind = await this.configs.release(topic, configs)
+    const warnings = await this.configs.release(topic, configs)
     await Promise.all([this.acls.release(topic.name), this.configs.forget(topic)])
-    return behind.map(id => `broker ${id} has not confirmed the restored topic configs, and may apply them late`)
+    return warnings
   }
 
   #fenced(topicId: Uuid): DestinationTopic | undefined {

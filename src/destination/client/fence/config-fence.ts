@@ -1,6 +1,12 @@
 /** The topic configs that let a broker store the source's records unchanged while a topic is a mirror. */
+import type { Clock } from '../../../core/clock.ts'
+import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { DestinationTopic } from '../../../link/ports/index.ts'
+import { type DestinationTopic, type RefusedConfig, refusalText, refusalWarnings } from '../../../link/ports/index.ts'
+import type { ApiError } from '../../../metadata/api-error.ts'
+import { acceptedConfigs, type ConfigChanges, POLICY, refusalOf, SIZE_LIMIT } from '../../accepted-configs.ts'
+import { type ConfigTarget, changeConfigs } from '../../config-changes.ts'
+import { type PlannedRelease, ReleaseValidator } from '../../release-checks.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
@@ -11,66 +17,128 @@ const UNLIMITED = '9223372036854775807'
 
 /**
  * Retention would delete old records at once, so the mirror follows the source's log start offset instead. A broker
- * would overwrite the timestamps under LogAppendTime, reject some under its limits, and recompress for another codec.
+ * would overwrite the timestamps under LogAppendTime. A new mirror overrides these even if the brokers' defaults are
+ * right, because a change of a default would damage it before a node notices.
  */
-const fixedConfigs: Configs = new Map([
+const requiredConfigs: Configs = new Map([
   ['retention.ms', '-1'],
   ['retention.bytes', '-1'],
   ['message.timestamp.type', 'CreateTime'],
+])
+
+/** Under a limit, a broker rejects some timestamps, which fails the mirror but does not damage it. */
+const timestampLimits: Configs = new Map([
   ['message.timestamp.before.max.ms', UNLIMITED],
   ['message.timestamp.after.max.ms', UNLIMITED],
   ['message.timestamp.difference.max.ms', UNLIMITED],
-  ['compression.type', 'producer'],
 ])
 
-const POLICY = 'cleanup.policy'
-const SIZE_LIMIT = 'max.message.bytes'
+/** For another codec, a broker compresses the same records again. */
+const fixedConfigs: Configs = new Map([...requiredConfigs, ...timestampLimits, ['compression.type', 'producer']])
+
 /** A record that is compressed again, without its neighbours, can be larger than it was at the source. */
 const HEADROOM_BYTES = 1024 * 1024
 const INT_MAX = 2 ** 31 - 1
+/** The fence is checked every few seconds, but a refused change is not sent that often. */
+const RETRY_MS = 60_000
+
+interface TopicState {
+  /** A change can take several requests. Those of an earlier change must not follow the release. */
+  readonly queue: SerialQueue
+  /** By the changes that were wanted. */
+  readonly refusals: Map<string, { readonly refused: readonly RefusedConfig[]; readonly untilMs: number }>
+}
 
 export class ConfigFence {
   readonly keys: ReadonlySet<string>
+  readonly releases: ReleaseValidator
   readonly #cache: ClusterCache
+  readonly #clock: Clock
   readonly #fixed: Configs
   /** The partitions that are copying records without a key, which a compacted topic rejects. */
   readonly #suspended: StoredValues<true>
+  readonly #topics = new Map<Uuid, TopicState>()
+  readonly #limits = new Map<string, number>()
 
-  constructor(cache: ClusterCache, store: Store) {
+  constructor(cache: ClusterCache, store: Store, clock: Clock) {
     this.#cache = cache
+    this.#clock = clock
     this.#fixed = new Map([...fixedConfigs].filter(([key]) => cache.defaultConfig(key) !== undefined))
     this.#suspended = new StoredValues(store, 'uncompacted/')
     this.keys = new Set([...this.#fixed.keys(), POLICY, SIZE_LIMIT])
+    const plan = (topicId: Uuid, intended: Configs) => this.#planRelease(cache.requireTopic(topicId), intended)
+    this.releases = new ReleaseValidator({ plan, blocksWrites: () => false, clock })
   }
 
-  /** The configs to create a mirror with. */
-  configsOf(intended: Configs): Configs {
-    return new Map([...intended, ...this.#fixed, ...this.#derived(intended, { isSuspended: false })])
+  /**
+   * The configs to create a mirror with, or the cluster's refusal of the intended ones or of those that a mirror needs.
+   * Rejects on an outage.
+   */
+  async configsOf(
+    intended: Configs,
+    validate: (configs: Configs) => Promise<ApiError>,
+  ): Promise<{ readonly configs: Configs } | { readonly refusal: ApiError }> {
+    const isInherited = ([key, value]: readonly [string, string]): boolean =>
+      this.keys.has(key) && this.#cache.defaultConfig(key) === value
+    const needed = [...intended].filter(entry => !isInherited(entry) && !timestampLimits.has(entry[0]))
+    const refusal = await refusalOf({ attempt: () => validate(new Map(needed)) }, intended)
+    if (refusal) return { refusal }
+
+    const fence = [...this.#fixed, ...this.#derived(intended, { isSuspended: false })].filter(
+      ([key, value]) => requiredConfigs.has(key) || key === POLICY || !this.#cache.isDefault(key, value),
+    )
+    const isRequired = (entry: readonly [string, string]): boolean =>
+      (requiredConfigs.has(entry[0]) || entry[0] === POLICY) && !isInherited(entry)
+    const overrides = new Map([
+      ...needed.filter(([key]) => !this.keys.has(key) || key === SIZE_LIMIT),
+      ...fence.filter(isRequired),
+    ])
+    const configsWith = (changes: ConfigChanges): Configs =>
+      new Map([
+        ...overrides,
+        ...[...changes].flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])),
+      ])
+    const search = {
+      ...this.#defaults(),
+      overrides,
+      attempt: (changes: ConfigChanges) => validate(configsWith(changes)),
+    }
+    const optional = new Map(fence.filter(entry => !isRequired(entry)))
+    if (!(await refusalOf(search, optional))) return { configs: configsWith(optional) }
+    const ofRequired = await refusalOf(search, new Map())
+    if (ofRequired) return { refusal: ofRequired }
+    return { configs: configsWith((await acceptedConfigs(search, optional)).changes) }
   }
 
   /** Resolves to the keys that it had to set again. */
   async restore(topic: DestinationTopic): Promise<string[]> {
-    const missing = this.#missing(topic.topicId, this.#fixed)
-    if (missing.size > 0) await this.#cache.configs.alter(topic, missing)
-    return [...missing.keys()]
+    const { changed, refused } = await this.#converge(topic, () => this.#fixed)
+    requireAccepted(refused.filter(({ key }) => requiredConfigs.has(key)))
+    return changed
   }
 
-  /** Sets the configs that depend on the intended ones. */
+  /** Sets the configs that depend on the intended ones. The check of the release reports a refused size limit. */
   async follow(topic: DestinationTopic, intended: Configs): Promise<void> {
-    const { topicId } = topic
-    const isSuspended = suspensionKeys(topic).some(key => this.#suspended.get(key))
-    const missing = this.#missing(topicId, this.#derived(intended, { isSuspended }))
-    // The source keeps the records that it accepted before its limit was lowered.
-    if (Number(this.#cache.config(topicId, SIZE_LIMIT)?.value) > Number(missing.get(SIZE_LIMIT)))
-      missing.delete(SIZE_LIMIT)
-    if (missing.size > 0) await this.#cache.configs.alter(topic, missing)
+    const { refused } = await this.#converge(topic, () => {
+      const isSuspended = suspensionKeys(topic).some(key => this.#suspended.get(key))
+      const wanted = this.#derived(intended, { isSuspended })
+      // The source keeps the records that it accepted before its limit was lowered.
+      if (Number(this.#cache.config(topic.topicId, SIZE_LIMIT)?.value) > Number(wanted.get(SIZE_LIMIT)))
+        wanted.delete(SIZE_LIMIT)
+      return wanted
+    })
+    requireAccepted(refused.filter(({ key }) => key === POLICY))
   }
 
-  /** `mayAlter` is checked right before the change, which must not reach a topic that has been handed over. */
+  /** `mayAlter` is checked right before each change, which must not reach a topic that has been handed over. */
   async suspendCompaction(topic: DestinationTopic, partition: number, mayAlter: () => boolean): Promise<void> {
     await this.#suspended.put(`${topic.topicId}/${partition}`, true)
-    if (!mayAlter()) throw new Error(`this node no longer mirrors ${topic.name}-${partition}`)
-    await this.#cache.configs.alter(topic, new Map([[POLICY, 'delete']]))
+    const target = this.#target(topic, new Map([[POLICY, 'compact,delete']]))
+    const alter: ConfigTarget['alter'] = async changes => {
+      if (!mayAlter()) throw new Error(`this node no longer mirrors ${topic.name}-${partition}`)
+      return await target.alter(changes)
+    }
+    requireAccepted(await changeConfigs({ ...target, alter }, new Map([[POLICY, 'delete']])))
   }
 
   /** The link coordinator changes the policy at its next check. */
@@ -78,20 +146,74 @@ export class ConfigFence {
     return this.#suspended.put(`${topicId}/${partition}`, undefined)
   }
 
-  /**
-   * Sets all keys in one request: the intended retention must never meet the fence's `delete` policy, which would
-   * delete the old records of a compacted topic. Resolves to the brokers that have not confirmed the change.
-   */
-  release(topic: DestinationTopic, intended: Configs): Promise<number[]> {
-    return this.#cache.configs.alter(topic, new Map([...this.keys].map(key => [key, intended.get(key) ?? null])))
+  /** Sets the intended configs, or the nearest that the cluster accepts. Resolves to warnings. */
+  release(topic: DestinationTopic, intended: Configs): Promise<string[]> {
+    return this.#stateOf(topic.topicId).queue.run(async () => {
+      // An earlier link coordinator may have changed them since this node's last poll.
+      await this.#cache.configs.load(topic)
+      const behind = new Set<number>()
+      const { target, changes } = this.#planRelease(topic, intended, id => behind.add(id))
+      const refused = await changeConfigs(target, changes)
+      this.releases.end(topic.topicId, refused)
+      return [
+        ...refusalWarnings(topic.name, refused),
+        ...[...behind].map(id => `broker ${id} has not confirmed the restored topic configs, and may apply them late`),
+      ]
+    })
   }
 
   async forget(topic: DestinationTopic): Promise<void> {
+    this.#topics.delete(topic.topicId)
     await Promise.all(suspensionKeys(topic).map(key => this.#suspended.put(key, undefined)))
   }
 
+  /**
+   * The changes always name the policy, which another node may just have set to `delete`. The intended retention would
+   * then delete the old records of a compacted topic.
+   */
+  #planRelease(topic: DestinationTopic, intended: Configs, onBehind?: (brokerId: number) => void): PlannedRelease {
+    const overrides =
+      this.#cache.configs.of(topic.topicId) ??
+      new Map([...this.#fixed, ...this.#derived(intended, { isSuspended: true })])
+    const keys = [...this.keys].filter(key => key === POLICY || overrides.get(key) !== intended.get(key))
+    const changes = new Map(keys.map(key => [key, intended.get(key) ?? null]))
+    return { target: this.#target(topic, overrides, onBehind), changes }
+  }
+
+  /** Changes nothing while the topic's configs are unknown. */
+  #converge(
+    topic: DestinationTopic,
+    wantedNow: () => Configs,
+  ): Promise<{ readonly changed: string[]; readonly refused: readonly RefusedConfig[] }> {
+    const { queue, refusals } = this.#stateOf(topic.topicId)
+    return queue.run(async () => {
+      const wanted = [...wantedNow()]
+      const missing = (): Configs => new Map(wanted.filter(([key, value]) => this.#lacks(topic.topicId, key, value)))
+      const [changes, overrides] = [missing(), this.#cache.configs.of(topic.topicId)]
+      if (changes.size === 0 || !overrides) return { changed: [], refused: [] }
+      for (const [key, { untilMs }] of refusals) if (untilMs <= this.#clock.monotonicMs()) refusals.delete(key)
+      const inputOf = (): string =>
+        String([...missing()].map(([key, value]) => [key, value, this.#cache.config(topic.topicId, key)?.value]))
+      const known = refusals.get(inputOf())
+      if (known) return { changed: [], refused: known.refused }
+      const target = this.#target(topic, overrides)
+      const refused = await changeConfigs(target, changes)
+      // The step through `compact` has led nowhere, and DeleteRecords needs `delete`.
+      if (refused.some(({ key, kept }) => key === POLICY && kept === 'compact'))
+        await target.alter(new Map([[POLICY, overrides.get(POLICY) ?? null]]))
+      const left = missing()
+      if (left.size > 0) refusals.set(inputOf(), { refused, untilMs: this.#clock.monotonicMs() + RETRY_MS })
+      return { changed: [...changes.keys()].filter(key => !left.has(key)), refused }
+    })
+  }
+
+  #lacks(topicId: Uuid, key: string, value: string): boolean {
+    const override = this.#cache.configs.of(topicId)?.get(key)
+    return override === undefined ? !this.#cache.isDefault(key, value) : override !== value
+  }
+
   /** DeleteRecords needs `delete` in the policy. With unlimited retention, that deletes nothing else. */
-  #derived(intended: Configs, { isSuspended }: { readonly isSuspended: boolean }): Configs {
+  #derived(intended: Configs, { isSuspended }: { readonly isSuspended: boolean }): Map<string, string> {
     const effective = (key: string): string => intended.get(key) ?? this.#cache.defaultConfig(key) ?? ''
     return new Map([
       [POLICY, effective(POLICY).includes('compact') && !isSuspended ? 'compact,delete' : 'delete'],
@@ -99,11 +221,33 @@ export class ConfigFence {
     ])
   }
 
-  /** Empty while the topic's configs are unknown. */
-  #missing(topicId: Uuid, wanted: Configs): Map<string, string> {
-    const overrides = this.#cache.configs.of(topicId)
-    return new Map([...wanted].filter(([key, value]) => overrides && overrides.get(key) !== value))
+  #target(topic: DestinationTopic, overrides: Configs, onBehind?: (brokerId: number) => void): ConfigTarget {
+    const { configs } = this.#cache
+    return {
+      ...this.#defaults(),
+      overrides,
+      validate: changes => configs.validate(topic, changes),
+      async alter(changes) {
+        const { behind, ...result } = await configs.send(topic, changes)
+        for (const brokerId of behind) onBehind?.(brokerId)
+        return result
+      },
+    }
   }
+
+  #defaults(): Pick<ConfigTarget, 'defaultOf' | 'limits'> {
+    return { defaultOf: key => this.#cache.defaultConfig(key), limits: this.#limits }
+  }
+
+  #stateOf(topicId: Uuid): TopicState {
+    const state = this.#topics.get(topicId) ?? { queue: new SerialQueue(), refusals: new Map() }
+    this.#topics.set(topicId, state)
+    return state
+  }
+}
+
+function requireAccepted(refused: readonly RefusedConfig[]): void {
+  if (refused.length > 0) throw new Error(refusalText(refused, 'keeps'))
 }
 
 const suspensionKeys = ({ topicId, partitions }: DestinationTopic): string[] =>

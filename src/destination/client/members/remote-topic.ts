@@ -8,6 +8,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { isRefusal, missingPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
+import { type ConfigChanges, isConfigRefusal } from '../../accepted-configs.ts'
 import type { InternalTopic } from '../../internal-topics/internal-topic.ts'
 import { TopicWriter } from '../../internal-topics/topic-writer.ts'
 import type { Environment } from './environment.ts'
@@ -16,7 +17,7 @@ import { checkCode, Refused } from './refusals.ts'
 export interface RemoteTopicOptions extends Environment {
   readonly name: string
   readonly cleanupPolicy: 'compact' | 'delete'
-  /** Left out if the cluster rejects them, as managed services do with some configs. */
+  /** Each is left out if the cluster refuses it, as managed services do with some configs. */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -93,22 +94,31 @@ export class RemoteTopic implements InternalTopic {
   }
 
   async #create(): Promise<void> {
-    const { client, name, cleanupPolicy, configs } = this.#options
+    const { client, name, cleanupPolicy, configs, logger } = this.#options
     const replicationFactor = Math.min(REPLICAS, client.pool.brokers.length)
-    const create = async (all: Readonly<Record<string, string>>) => {
-      const topics = [{ name, partitions: 1, replicationFactor, configs: Object.entries(all) }]
-      const options = { validateOnly: false, timeoutMs: RETRY_DEADLINE_MS }
+    const create = async (optional: ConfigChanges, validateOnly: boolean) => {
+      const all = new Map([...optional, ['cleanup.policy', cleanupPolicy]])
+      const topics = [{ name, partitions: 1, replicationFactor, configs: all }]
+      const options = { validateOnly, timeoutMs: RETRY_DEADLINE_MS }
       const [result] = await client.pool.sendToAny(connection => createTopics(connection, topics, options))
       return result ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
     }
-    const required = { 'cleanup.policy': cleanupPolicy }
     const durability = {
       'min.insync.replicas': String(replicationFactor === REPLICAS ? 2 : 1),
       'unclean.leader.election.enable': 'false',
     }
-    let result = await create({ ...configs, ...durability, ...required })
-    if (result.errorCode === ErrorCode.POLICY_VIOLATION || result.errorCode === ErrorCode.INVALID_CONFIG)
-      result = await create(required)
+    const wanted = Object.entries({ ...durability, ...configs })
+    let result = await create(new Map(wanted), false)
+    if (isConfigRefusal(result.errorCode) && !isRefusal(result.errorCode)) {
+      const accepted = new Map<string, string>()
+      for (const [key, value] of wanted) {
+        const { errorCode, errorMessage: reason } = await create(new Map([...accepted, [key, value]]), true)
+        if (!isConfigRefusal(errorCode)) accepted.set(key, value)
+        else
+          logger.warn('the destination refuses a config, so its default applies', { topic: name, key, value, reason })
+      }
+      result = await create(accepted, false)
+    }
     const { errorCode, errorMessage } = result
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
     const reason = isRefusal(errorCode)

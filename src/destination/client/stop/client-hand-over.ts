@@ -6,7 +6,13 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { FinalLog, HandOver, HandOverPreviews, HandOverRequest } from '../../../link/ports/index.ts'
+import type {
+  FinalLog,
+  HandOver,
+  HandOverAction,
+  HandOverPreviews,
+  HandOverRequest,
+} from '../../../link/ports/index.ts'
 import type { ClientAppender, FinishedLog, VisibleFillers } from '../append/writer-ports.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import type { ClientFence } from '../fence/client-fence.ts'
@@ -19,7 +25,7 @@ export interface ClientHandOverOptions {
   readonly calls: Pick<FinishCalls, 'finish' | 'awaitSilentNodes' | 'close'>
   readonly fence: Pick<ClientFence, 'release'>
   /** Why the topic's fence cannot be removed now. */
-  readonly releaseFault: (topicId: Uuid) => Promise<string | undefined>
+  readonly releaseFault: (topicId: Uuid, action: HandOverAction) => Promise<string | undefined>
 }
 
 const REMOVE_TOMBSTONES =
@@ -32,8 +38,8 @@ const fillerText = ({ kind, endOffset }: VisibleFillers): string =>
 
 export function clientHandOver(options: ClientHandOverOptions): HandOver & HandOverPreviews {
   return {
-    async preview(topicId) {
-      const [fillers, fault] = await Promise.all([fillersOf(options, topicId), options.releaseFault(topicId)])
+    async preview(topicId, action) {
+      const [fillers, fault] = await Promise.all([fillersOf(options, topicId), options.releaseFault(topicId, action)])
       const blockers = new Map(fillers.map(([partition, found]) => [partition, fillerText(found)]))
       if (fault !== undefined) for (const partition of partitionsOf(options, topicId)) blockers.set(partition, fault)
       return { blockers, warnings: [] }

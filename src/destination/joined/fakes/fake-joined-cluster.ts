@@ -22,6 +22,8 @@ export class FakeJoinedCluster {
   acls: AclImage[] = []
   /** A reassignment that names one of these fails, as it does for a cordoned broker. */
   readonly rejectedBrokers = new Set<number>()
+  /** The policy for topic configs. */
+  refuses: (key: string, value: string | null) => boolean = () => false
   /** Commands in order, in words. */
   readonly commands: string[] = []
   requests = 0
@@ -83,7 +85,10 @@ export class FakeJoinedCluster {
             () => (partitions ?? []).map(named => ({ ...named, ...this.#elect(named) })),
           ),
       },
-      incrementalAlterConfigs: (alterations: readonly ConfigAlteration[]) => {
+      incrementalAlterConfigs: async (alterations: readonly ConfigAlteration[], { validateOnly = false } = {}) => {
+        const isRefused = alterations.some(({ changes }) => changes.some(({ key, value }) => this.refuses(key, value)))
+        const result = isRefused ? { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: 'policy' } : accepted
+        if (isRefused || validateOnly) return alterations.map(({ resource }) => ({ ...result, resource }))
         const words = alterations
           .flatMap(({ changes }) => changes)
           .map(({ key, operation, value }) => `${operation} ${key}${value === null ? '' : ` ${value}`}`)

@@ -3,6 +3,7 @@
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
+import { refusalWarnings } from '../../ports/index.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -124,6 +125,10 @@ async function promote(link: DrivenLink, cutover: CutoverRecord, drain: Drain): 
 async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepResult> {
   const deleted = deletedTopics(link, cutover)
   const warnings = warning('These mirror topics were deleted during the promote', deleted)
+  for (const { mirrorTopic, topicId } of link.mirrors) {
+    const refused = link.destination.fence?.releases?.refused(topicId) ?? []
+    warnings.push(...refusalWarnings(mirrorTopic, refused).map(text => `${mirrorTopic}: ${text}`))
+  }
   const writableMs = link.mirrors.reduce((last, { stateTimeMs }) => Math.max(last, stateTimeMs), -1)
   // The mirror of these topics was deleted, so their source topic must accept writes again.
   const orphans = cutover.topics.filter(({ mirrorTopic }) => deleted.includes(mirrorTopic))

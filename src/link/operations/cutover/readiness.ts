@@ -1,5 +1,6 @@
 /** The readiness report: what would prevent a cutover, or affect clients after it. It changes nothing. */
 
+import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
@@ -8,6 +9,7 @@ import type { CutoverRecord, CutoverRequest, Finding, Readiness } from '../../ap
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { tasksWhere } from '../../api/task-rows.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
+import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
@@ -45,8 +47,8 @@ const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 const FINAL_SYNCS = new Set<string>(tasksWhere(row => row.isFinalSync))
 /** In these states, a group would not resume at its source offset. */
 export const UNSYNCABLE: ReadonlySet<string> = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
-/** Health reasons that the task and lag checks already report. */
-const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
+/** Health reasons that the task, config and lag checks already report. */
+const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'CONFIG_REFUSED', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
 /** With these health reasons, a promote cannot complete. */
 const BLOCKS_PROMOTE = new Set(['LINK_STATE_BLOCKED', 'NOT_REPLICATED', 'NO_BROKER_IN_SYNC'])
 const UNVERIFIED_LIST =
@@ -98,7 +100,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       (await Promise.all([checkTransactions(link, limits.timeoutMs), checkTransactionalIds(link)])).flat(),
     ),
     run('configs', 'FAILED', async () => [
-      ...(await checkConfigs(link)),
+      ...(await Promise.all([checkReleases(link), checkConfigs(link)])).flat(),
       ...checkRetention(await preview.catch(() => [])),
     ]),
     run('acls', 'WARNING', async () => checkAcls(link, await acls)),
@@ -288,6 +290,16 @@ function checkRetention(preview: readonly AlterMirrorRow[]): Finding[] {
       `Retention deletes ${bytes ?? 'an unknown number of'} bytes of old data soon after the cutover.`,
     )
   })
+}
+
+/** A promote would finish, but the topic would not behave like its source. The operator can still prevent that. */
+async function checkReleases({ mirrors, destination }: CheckedLink): Promise<Finding[]> {
+  const findings = await mapAll(mirrors, async ({ mirrorTopic, topicId, trueConfigs }) => {
+    const { refused = [] } = (await destination.fence?.releases?.check(topicId, trueConfigs, 0)) ?? {}
+    const text = `The configs cannot be restored: ${refusalText(refused, 'would keep')}. ${REFUSAL_REMEDY}.`
+    return refused.length > 0 ? [finding('FAILED', mirrorTopic, text)] : []
+  })
+  return findings.flat()
 }
 
 /** Topics with the same difference share a finding. Different defaults are usual between clusters and versions. */

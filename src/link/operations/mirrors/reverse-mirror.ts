@@ -17,6 +17,7 @@ import {
   querySource,
   requireRunning,
 } from '../../runtime/operation-context.ts'
+import { previewRelease } from '../../state/hand-over-preview.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
@@ -129,9 +130,15 @@ async function assertReversible(
     const details = { error: linkErrorOf(health.failure), reason: health.message ?? '' }
     throw linkError('SOURCE_NOT_AVAILABLE', { link: link.name, ...details })
   }
-  // The final schema sync would wait while neither topic is writable.
+  // The final syncs and the release would wait while neither topic is writable.
   const schemas = runtime.schemas.isEnabled ? runtime.schemas.status.blockerOf(record.sourceTopic) : undefined
   if (schemas) throw refuse(schemas.message)
+  const configError = runtime
+    .task('TopicConfigsSync')
+    ?.errors.find(({ code, message }) => code === 'INTERNAL_ERROR' && message.startsWith(`${record.mirrorTopic}: `))
+  if (configError) throw refuse(`its configs cannot be synced: ${configError.message}`)
+  const { blocker } = await previewRelease(destination, record)
+  if (blocker !== undefined) throw refuse(blocker)
   return await querySource(link.name, async () => {
     const peer = peerOf(await status.newest(), link, destination.clusterId)
     if (peer.kind === 'problem') throw refuse(peer.message)

@@ -42,9 +42,10 @@ export async function finishGivingUp(context: Context, id: MirrorId): Promise<vo
   const record = desired.mirror(id.linkId, id.mirrorTopic)
   if (record?.restore?.givenUp === undefined) return
   const { topicId, trueConfigs: configs } = record
-  const { plan, givenUp: reason } = record.restore
+  const { plan, givenUp } = record.restore
   const keepsAllow = hasSyncedAllow(desired, id.mirrorTopic)
-  await admin().handOver.complete({ topicId, action: 'failover', plan, endOffsets: [], configs, keepsAllow })
+  const request = { topicId, action: 'failover', plan, endOffsets: [], configs, keepsAllow } as const
+  const reason = [givenUp, ...(await admin().handOver.complete(request))].join('; ')
   await changes.transition(id, { event: 'failover', reason })
   logger.info('a restore was cancelled', { topic: id.mirrorTopic, reason })
 }

@@ -52,15 +52,27 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
   const { topicId, trueConfigs: configs, reversal } = record
   const { plan, writers, givenUp: reason = '' } = reversal
   const keepsAllow = hasSyncedAllow(desired, id.mirrorTopic)
+  const warnings: string[] = []
   try {
     if (writers === 'admitted') await takeoverOf(parts).transfer?.unstage({ topicId, plan })
-    else await admin().handOver.complete({ topicId, action: 'failover', plan, endOffsets: [], configs, keepsAllow })
+    else
+      warnings.push(
+        ...(await admin().handOver.complete({
+          topicId,
+          action: 'failover',
+          plan,
+          endOffsets: [],
+          configs,
+          keepsAllow,
+        })),
+      )
   } catch (error) {
     await report(parts, topicOf(record), `rolling back: ${messageOf(error)}`)
     throw error
   }
-  await changes.transition(topicOf(record), { event: 'failover', reason })
-  logReason(parts, record, reason)
+  const outcome = [reason, ...warnings].join('; ')
+  await changes.transition(topicOf(record), { event: 'failover', reason: outcome })
+  logReason(parts, record, outcome)
 }
 
 /** The rollback may delete the mirror record, so the log is the only lasting place for the reason. */

@@ -1,0 +1,46 @@
+/** The topic configs that a destination refuses when a write fence is removed, and the words for them. */
+import type { Uuid } from '../../core/uuid.ts'
+
+/** The values are effective ones, whether or not the topic has an override. */
+export interface RefusedConfig {
+  readonly key: string
+  readonly wanted: string
+  /** The nearest value that the cluster accepts. */
+  readonly kept: string
+  readonly reason: string
+}
+
+export interface ReleaseCheck {
+  readonly refused: readonly RefusedConfig[]
+  /** The one whose kept value is the fence's, and keeps clients from writing. */
+  readonly blocker: RefusedConfig | undefined
+}
+
+export interface ReleaseChecks {
+  /**
+   * Tries the release with `validateOnly`. It repeats that if a config has changed, after some minutes, and after
+   * `maxAgeMs`. Rejects within seconds if the controller does not respond.
+   */
+  check(topicId: Uuid, intended: ReadonlyMap<string, string>, maxAgeMs?: number): Promise<ReleaseCheck>
+  /** The result of this node's last check or release of the topic. */
+  refused(topicId: Uuid): readonly RefusedConfig[]
+}
+
+/** `keeps` is the verb for the topic, such as "would keep". */
+export const refusalText = (refused: readonly RefusedConfig[], keeps: string): string =>
+  `the destination refuses ${refused.map(({ key, wanted, reason }) => `${key}=${wanted} (${reason})`).join(' and ')}` +
+  `, so the topic ${keeps} ${refused.map(({ key, kept }) => `${key}=${kept}`).join(' and ')}`
+
+/** The command sets all keys in one request, because a retention must not take effect before its cleanup policy. */
+export const refusalWarnings = (topic: string, refused: readonly RefusedConfig[], keeps = 'keeps'): string[] =>
+  refused.length === 0
+    ? []
+    : [
+        `${refusalText(refused, keeps)}. To set the rest once the destination accepts it, run: ` +
+          `lockstep topic update ${topic} ${refused.map(({ key, wanted }) => `--config ${key}=${wanted}`).join(' ')}`,
+      ]
+
+export const blockerText = (blocker: RefusedConfig): string =>
+  `the write fence cannot be removed, because ${refusalText([blocker], 'keeps')}`
+
+export const REFUSAL_REMEDY = "Change the source topic's config, or the destination's config or policy that conflicts"

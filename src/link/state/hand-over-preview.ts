@@ -1,0 +1,48 @@
+/** What a mirror's handover would encounter now, including the configs that the destination would refuse. */
+import { messageOf } from '../../core/errors.ts'
+import {
+  blockerText,
+  type Destination,
+  type HandOverAction,
+  type HandOverPreview,
+  refusalWarnings,
+} from '../ports/index.ts'
+import type { MirrorRecord } from './records/mirror-record.ts'
+
+interface ReleasePreview {
+  /** Why the topic cannot become writable. */
+  readonly blocker: string | undefined
+  readonly warnings: readonly string[]
+}
+
+/** A promote checks its mirrors several times a second, and a cutover has blocked the source by then. */
+const MAX_AGE_MS = 2000
+
+export async function previewHandOver(
+  destination: Pick<Destination, 'fence' | 'handOver'>,
+  record: MirrorRecord,
+  action: HandOverAction,
+): Promise<HandOverPreview> {
+  const [{ blockers, warnings }, release] = await Promise.all([
+    destination.handOver.preview(record.topicId, action),
+    previewRelease(destination, record),
+  ])
+  const { blocker } = release
+  const ofRelease =
+    blocker === undefined ? [] : record.startOffsets.map((_, partition) => [partition, blocker] as const)
+  return { blockers: new Map([...ofRelease, ...blockers]), warnings: [...release.warnings, ...warnings] }
+}
+
+/** Never rejects. A controller that does not respond is a blocker, because only it can remove the fence. */
+export async function previewRelease(
+  { fence }: Pick<Destination, 'fence'>,
+  { topicId, mirrorTopic, trueConfigs }: MirrorRecord,
+): Promise<ReleasePreview> {
+  try {
+    const { refused = [], blocker } = (await fence?.releases?.check(topicId, trueConfigs, MAX_AGE_MS)) ?? {}
+    if (blocker) return { blocker: blockerText(blocker), warnings: [] }
+    return { blocker: undefined, warnings: refusalWarnings(mirrorTopic, refused, 'would keep') }
+  } catch (error) {
+    return { blocker: `the topic's configs cannot be restored now: ${messageOf(error)}`, warnings: [] }
+  }
+}
