@@ -1,3 +1,4 @@
+/** Tests which topic names count as repartition topics. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { isRepartitionTopic } from './repartition-topics.ts'
