@@ -32,6 +32,8 @@ export interface TopicPlan {
   readonly acls: readonly AclEntry[]
   /** Null deletes the override. */
   readonly configs: ReadonlyMap<string, string | null>
+  /** The effective configs of the fenced topic. */
+  readonly fencedConfigs: TopicFacts['configs']
   readonly warnings: readonly string[]
 }
 
@@ -72,6 +74,7 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     holdsSourceProducers: isFenced && isLimited && !(mirror && isOrdinaryLog(mirror.state)),
     acls: isFenced ? [denyWrite(topic.name), allowAll(topic.name)].filter(isOurs) : [],
     configs: isFenced ? restoredConfigs(facts) : new Map(),
+    fencedConfigs: facts.configs,
     warnings: warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
   }
 }

@@ -4,9 +4,13 @@
  */
 import { exactFilter } from '../client/acl-requests.ts'
 import { messageOf } from '../core/errors.ts'
+import { type ConfigChanges, isConfigRefusal } from '../destination/accepted-configs.ts'
+import { type ConfigTarget, changeConfigs } from '../destination/config-changes.ts'
 import type { DesiredState } from '../link/state/desired-state.ts'
 import type { AclEntry } from '../metadata/acl.ts'
+import type { ApiError } from '../metadata/api-error.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
+import { isRefusal } from '../metadata/missing-permission.ts'
 import { blocksHandOver } from '../metadata/placement/reassignment.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { OffsetCommitApi } from '../protocol/messages/08-offset-commit.ts'
@@ -34,8 +38,7 @@ export async function unfenceTopic(cluster: HostCluster, state: DesiredState, pl
   if (String(plan.replicas) !== String(plan.inSync))
     await cluster.retrying(() => reassign(cluster, name, plan.replicas))
   for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl))
-  await cluster.retrying(() => restoreConfigs(cluster, plan))
-  return warnings
+  return [...warnings, ...(await cluster.retrying(() => restoreConfigs(cluster, plan)))]
 }
 
 /**
@@ -148,13 +151,34 @@ async function deleteAcl(cluster: HostCluster, acl: AclEntry): Promise<void> {
     checkResult(result, 'delete an ACL of the write fence')
 }
 
-async function restoreConfigs(cluster: HostCluster, plan: TopicPlan): Promise<void> {
-  const configs = [...plan.configs].map(([name, value]) => ({
-    name,
-    value,
-    configOperation: value === null ? CONFIG_DELETE : CONFIG_SET,
-  }))
-  const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: plan.topic.name, configs }]
-  const { responses } = await cluster.send('any', IncrementalAlterConfigsApi, { resources, validateOnly: false })
-  for (const result of responses) checkResult(result, 'restore the topic configs')
+/** Resolves to warnings. The brokers' defaults are unknown here, so only an override has a nearest value. */
+async function restoreConfigs(cluster: HostCluster, plan: TopicPlan): Promise<string[]> {
+  const { name } = plan.topic
+  const send = async (changes: ConfigChanges, validateOnly: boolean): Promise<ApiError> => {
+    const configs = [...changes].map(([key, value]) => ({
+      name: key,
+      value,
+      configOperation: value === null ? CONFIG_DELETE : CONFIG_SET,
+    }))
+    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: name, configs }]
+    const [result] = (await cluster.send('any', IncrementalAlterConfigsApi, { resources, validateOnly })).responses
+    if (!result) throw transientError('the controller returned no result')
+    if (!isConfigRefusal(result.errorCode) || isRefusal(result.errorCode))
+      checkResult(result, 'restore the topic configs')
+    return result
+  }
+  const target: ConfigTarget = {
+    overrides: new Map([...plan.fencedConfigs].map(([key, value]) => [key, value ?? ''])),
+    defaultOf: () => undefined,
+    validate: changes => send(changes, true),
+    alter: changes => send(changes, false),
+  }
+  const refused = await changeConfigs(target, plan.configs)
+  const blocker = refused.find(({ key, kept }) => hasFenceLimit(new Map([[key, kept]])))
+  if (blocker) throw new Error(`cannot restore the topic configs: ${blocker.reason}`)
+  return refused.map(
+    ({ key, wanted, kept, reason }) =>
+      `"${name}" has ${key}=${kept}, because the cluster refuses ${wanted || 'its default'} (${reason}). ` +
+      'Change it with kafka-configs.sh.',
+  )
 }

@@ -1,25 +1,14 @@
 /** A source above its remote fetch quota returns no records and no error for offsets in tiered storage. */
 import { strictEqual } from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { eventually } from '../../support/eventually.ts'
-import { sourceVersion, tieredStorageJars } from '../../support/kafka/jars.ts'
+import { sourceVersion } from '../../support/kafka/jars.ts'
+import { openTieredStorage } from '../../support/kafka/tiered-storage.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { startMirrorFixture } from '../../support/scenarios/mirror-fixture.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
 
-const tiered = {
-  'remote.log.storage.system.enable': 'true',
-  'remote.log.storage.manager.class.name': 'org.apache.kafka.server.log.remote.storage.LocalTieredStorage',
-  'remote.log.metadata.manager.listener.name': 'PLAINTEXT',
-  'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
-  'rlmm.config.remote.log.metadata.topic.min.isr': '1',
-  'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
-  'remote.log.manager.task.interval.ms': '200',
-  'log.initial.task.delay.ms': '0',
-  'log.retention.check.interval.ms': '200',
+const quota = {
   // Every remote read exceeds the quota for about three seconds.
   'remote.log.manager.fetch.max.bytes.per.second': '1',
   'remote.log.manager.fetch.quota.window.num': '3',
@@ -28,13 +17,9 @@ const tiered = {
 test('verify finds a mirror equal to a tiered source that is above its quota', {
   skip: skipWithout('java'),
 }, async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'lockstep-tier-'))
-  const plugins = join(await tieredStorageJars(sourceVersion()), '*')
-  const fixture = await startMirrorFixture(sourceVersion(), {
-    plugins,
-    properties: { ...tiered, 'rsm.config.dir': folder },
-  })
-  t.after(() => fixture.close().then(() => rm(folder, { recursive: true, force: true })))
+  const { plugins, properties, close } = await openTieredStorage(sourceVersion())
+  const fixture = await startMirrorFixture(sourceVersion(), { plugins, properties: { ...properties, ...quota } })
+  t.after(() => fixture.close().then(close))
   const { source } = fixture.sides
   const configs = { 'remote.storage.enable': 'true', 'local.retention.bytes': '1', 'segment.ms': '60000' }
   await source.createTopic('orders', { configs })

@@ -8,6 +8,7 @@ import { javaProperties } from '../clients/client-security.ts'
 import { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
 import { destinationVersion, NEWEST_KAFKA } from '../kafka/jars.ts'
+import type { TieredStorage } from '../kafka/tiered-storage.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import { Opened } from '../opened.ts'
 import { eagerCleaner } from '../scenarios/compacted-topic.ts'
@@ -39,6 +40,8 @@ export interface ClientFixtureOptions {
   readonly applicationPermissions?: readonly Acl[]
   readonly sourceProperties?: Readonly<Record<string, string>>
   readonly destinationProperties?: Readonly<Record<string, string>>
+  /** Of the destination. It decides the Kafka version. */
+  readonly tier?: TieredStorage
 }
 
 export interface ClientFixture {
@@ -75,9 +78,11 @@ async function start(opened: Opened, options: ClientFixtureOptions): Promise<Cli
   const { root = repositoryRoot, isSourceSecured = false, applicationPermissions = APPLICATION_PERMISSIONS } = options
   const [cluster, source, driver] = await opened.all<[KafkaCluster, KafkaCluster, JavaDriver]>([
     KafkaCluster.start({
-      version: destinationVersion() ?? NEWEST_KAFKA,
+      version: options.tier?.version ?? destinationVersion() ?? NEWEST_KAFKA,
       brokers: { combined: 1, more: 2 },
+      ...(options.tier && { plugins: options.tier.plugins }),
       properties: {
+        ...options.tier?.properties,
         ...securityOf('broker'),
         // A busy machine must not end a broker's session.
         'broker.session.timeout.ms': '30000',

@@ -10,6 +10,7 @@ import { HiddenApisProxy } from '../hostile/hidden-apis-proxy.ts'
 import type { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
 import { destinationVersion, NEWEST_KAFKA } from '../kafka/jars.ts'
+import type { TieredStorage } from '../kafka/tiered-storage.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import { Opened } from '../opened.ts'
 import { writeProperties } from '../properties-file.ts'
@@ -28,6 +29,8 @@ export interface ManagedOptions {
   readonly acls?: readonly Acl[]
   /** Further broker properties. */
   readonly properties?: Properties
+  /** It decides the Kafka version. */
+  readonly tier?: TieredStorage
 }
 
 export interface ManagedDestination {
@@ -62,16 +65,16 @@ async function start(
   opened: Opened,
   driver: JavaDriver,
   service: Service,
-  { acls = service.allowsEveryone ? [] : NODE_PERMISSIONS, properties }: ManagedOptions,
+  { acls = service.allowsEveryone ? [] : NODE_PERMISSIONS, properties, tier }: ManagedOptions,
 ): Promise<ManagedDestination> {
-  const version = destinationVersion() ?? NEWEST_KAFKA
+  const version = tier?.version ?? destinationVersion() ?? NEWEST_KAFKA
   const rules = await opened.add(openRulesFile(version))
   const { port, bootstrap } = await startProxies(opened, service)
   const security = securityOf('broker')
   const cluster = await opened.add(
     KafkaCluster.start({
       version,
-      plugins: rules.plugins,
+      plugins: tier ? `${rules.plugins}:${tier.plugins}` : rules.plugins,
       listeners: { CLIENT: port },
       advertised: { CLIENT: bootstrap },
       properties: {
@@ -81,6 +84,7 @@ async function start(
         'allow.everyone.if.no.acl.found': String(service.allowsEveryone ?? false),
         ...rules.policies,
         ...rules.authorizer,
+        ...tier?.properties,
         ...properties,
       },
     }),

@@ -252,6 +252,27 @@ test('no filler is written to a topic that cannot delete it', async () => {
   assert.equal(log.logEnd, 0)
 })
 
+test('a stop finishes although the log cannot be moved to its start offset, and says so', async () => {
+  const { fixture, node, log } = await mirrored('r', fixture => {
+    fixture.startOffset = 10
+    fixture.kafka.partition(0).cleanupPolicy = 'compact'
+  })
+  const { endOffset, damage } = await fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 10 }))
+  assert.match(damage ?? '', /refused to move the log to the source's start offset.*POLICY_VIOLATION/)
+  assert.deepEqual([endOffset, log.logEnd], [0, 0])
+})
+
+test('a cleanup policy without delete fails a mirror only if it lasts', async () => {
+  const { fixture, node, log, clock } = await mirrored('rrr')
+  const mirror = await fixture.result(node.appender.open(TOPIC_ID, 0))
+  log.cleanupPolicy = 'compact'
+  await assert.rejects(fixture.result(mirror.raiseLogStart(1)), /POLICY_VIOLATION/)
+  assert.equal(fixture.failures.get(0), undefined)
+  await clock.advance(30_000)
+  await assert.rejects(fixture.result(mirror.raiseLogStart(1)), /POLICY_VIOLATION/)
+  assert.match(fixture.failures.get(0) ?? '', /cleanup.policy includes delete/)
+})
+
 test('if markers are denied, the mirror fails at its first gap, and empty transactions fill it', async () => {
   const { fixture, node, log } = await mirrored('rr--r', ({ kafka }) => {
     kafka.allowsMarkers = false

@@ -14,7 +14,7 @@ import { ReplicatedLog, stateOf } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
 import { searchableStart } from './time-search.ts'
-import { damageOf, isFatal, LogDamaged, WriteRefused } from './write-failures.ts'
+import { damageOf, isFatal, isRefused, LogDamaged, WriteRefused } from './write-failures.ts'
 import type { WritePlanner } from './write-planner.ts'
 import { MARKERS_MAX } from './write-requests.ts'
 import type {
@@ -35,6 +35,7 @@ export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransact
   readonly planner: WritePlanner
 }
 
+const POLICY_CHANGE_MS = 30_000
 /** Kafka's default `max.message.bytes`. */
 const BATCH_BYTES_DEFAULT = 1_048_588
 /** A fetch response has this many batches of a partition only if they are small, and the mirror is behind. */
@@ -55,6 +56,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   #fillingTo: number | undefined
   /** The log end at the last poll. */
   #polledEnd = -1
+  #refusedSinceMs: number | undefined
   #heldBack: { readonly offset: number; readonly untilMs: number } | undefined
 
   constructor(cursor: LogCursor, options: PartitionWriterOptions) {
@@ -139,8 +141,21 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       const target = Math.min(offset, logEndOffset)
       if (target <= logStartOffset) return
       const start = target < logEndOffset && this.#cursor.facts.hasMarkers ? await this.#searchable(target) : target
-      if (start > logStartOffset) await this.#cursor.deleteRecords(start)
+      if (start > logStartOffset) await this.#deleteRecords(start)
     })
+  }
+
+  /** A change of the cleanup policy can pass through `compact`, under which the broker refuses for a moment. */
+  async #deleteRecords(offset: number): Promise<void> {
+    try {
+      await this.#cursor.deleteRecords(offset)
+      this.#refusedSinceMs = undefined
+    } catch (error) {
+      if (!(error instanceof WriteRefused)) throw error
+      const nowMs = this.#options.clock.monotonicMs()
+      this.#refusedSinceMs ??= nowMs
+      throw nowMs - this.#refusedSinceMs < POLICY_CHANGE_MS ? new Error(error.message) : error
+    }
   }
 
   /** The engine repeats its request with every fetch response while a marker holds the log start offset back. */
@@ -225,7 +240,10 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       if (cursor.facts.get('transactions')) await this.#transactions.fence(signal)
       cursor.forgetPosition()
       await cursor.locate()
-      await this.#finishStart(startOffset, signal)
+      damage = await this.#finishStart(startOffset, signal).then(
+        () => undefined,
+        error => this.#giveUpStart(error),
+      )
       // A promote takes no offset. If this node has not mirrored yet, the previous owner may have read on meanwhile.
       isClosed = isCaughtUp ? cursor.refusesRepeats && this.#uncomparedFrom() === undefined : await this.#seal()
     } catch (error) {
@@ -252,13 +270,25 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     await this.#completeStart(offset, { signal })
   }
 
+  /** A refusal does not end by itself, so the stop goes on with the log as it is. Resolves to what is wrong with it. */
+  async #giveUpStart(error: unknown): Promise<string> {
+    if (!isRefused(error)) throw error
+    const cursor = this.#cursor
+    await cursor.locate()
+    const fillers =
+      cursor.end > this.state().logStartOffset
+        ? `. Consumers can read fillers until you delete the records below offset ${cursor.end} (kafka-delete-records.sh)`
+        : ''
+    return `the destination refused to move the log to the source's start offset: ${messageOf(error)}${fillers}`
+  }
+
   /** Resolves to false if only time can end the late batches, because this node cannot write markers. */
   async #seal(): Promise<boolean> {
     const cursor = this.#cursor
     if (!cursor.needsSeal) return true
     if (this.#options.fillPolicy(cursor.log.topicId).gaps !== 'markers') return false
     await cursor.seal().catch(error => {
-      if (!(error instanceof WriteRefused)) throw error
+      if (!isRefused(error)) throw error
     })
     return !cursor.needsSeal
   }

@@ -1,5 +1,6 @@
 /** The errors that fail a mirror partition. Every other error of the appender is retried. */
 import { BrokerError } from '../../../client/broker-error.ts'
+import { isRefusal } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 
 /** Retrying cannot help. The log is intact, so the mirror can be resumed once the cause is removed. */
@@ -17,6 +18,10 @@ export const damageOf = (finding: string): LogDamaged =>
 
 export const isFatal = (error: unknown): error is WriteRefused | LogDamaged =>
   error instanceof WriteRefused || error instanceof LogDamaged
+
+/** Also true for a missing permission, which a mirror waits for but a stop must not. */
+export const isRefused = (error: unknown): boolean =>
+  error instanceof WriteRefused || (error instanceof BrokerError && isRefusal(error.errorCode))
 
 const NO_MARKERS =
   'Offset gaps are filled with transaction markers, which need Kafka 3.8 and the Alter permission on the cluster. ' +
