@@ -21,7 +21,7 @@ export interface Fill {
 /** The offsets that are filled per turn of the pace, unless that takes it more than a second. */
 const ROUND_OFFSETS = 16 * FILLER_RECORDS_MAX
 /** Fillers are deleted whenever there are this many, which take about 70 MB. */
-const UNDELETED_MAX = 128 * ROUND_OFFSETS
+const UNDELETED_MAX = 48 * ROUND_OFFSETS
 
 export class StartFill {
   readonly #pace: BrokerPace

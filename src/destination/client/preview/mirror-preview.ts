@@ -23,7 +23,7 @@ export interface FillAbilities {
 }
 
 /** The order of magnitude on Kafka 4.3 with one replica. `npm run bench:client` measures the rates. */
-const FILLER_BYTES = 0.41
+const FILLER_BYTES = 1.39
 const FILLERS_PER_CORE_SECOND = 10_000_000
 const MARKER_BYTES = 78
 const TRANSACTIONS_PER_SECOND = 85

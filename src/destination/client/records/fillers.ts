@@ -1,6 +1,8 @@
-/** Batches that only use up offsets. Pure. */
+/**
+ * Batches that only use up offsets. Pure. They use gzip, the only codec that every client and every service supports.
+ */
 import assert from 'node:assert/strict'
-import { type Compression, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { at } from '../../../protocol/batches/batch-layout.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { FILLER_HEADER } from '../../../protocol/batches/filler-record.ts'
@@ -8,7 +10,7 @@ import type { RecordInput } from '../../../protocol/batches/record-encoder.ts'
 import { recordsIn } from '../../../protocol/batches/records-of.ts'
 import type { BatchWrite, GapWrite } from './plan-writes.ts'
 
-/** A filler batch of this many records takes about 27 KB. */
+/** A filler batch of this many records takes about 91 KB. */
 export const FILLER_RECORDS_MAX = 65_536
 
 /** Bounds what the broker decompresses for one batch of tombstones. */
@@ -17,7 +19,7 @@ const TOMBSTONE_KEY_BYTES_MAX = 4 * 1024 * 1024
 /** Records with an empty key, since a compacted topic refuses null. It is slow to build, so reuse it. */
 export function fillerBatch(count: number): Buffer {
   assert(count >= 1 && count <= FILLER_RECORDS_MAX, 'a filler batch has 1 to 65,536 records')
-  return repeated({ timestamp: 0n, key: Buffer.alloc(0), value: null }, count, 'zstd')
+  return repeated({ timestamp: 0n, key: Buffer.alloc(0), value: null }, count)
 }
 
 /** A copy of a filler batch in which every record has this timestamp. `stampBatch` renews its CRC. */
@@ -29,8 +31,7 @@ export function withTimestamp(fillers: Buffer, timestamp: number): Buffer {
 
 /**
  * Fills a gap with tombstones for the key of the record that follows it, which makes compaction remove them. They carry
- * that record's timestamp. Undefined if it has no key. The batches are built as they are read. Consumers must read
- * past them, so they use gzip, which every client supports. KafkaJS stops at a zstd batch.
+ * that record's timestamp. Undefined if it has no key. The batches are built as they are read.
  */
 export function tombstoneFillers(
   gap: GapWrite,
@@ -56,15 +57,15 @@ function* tombstoneBatches(
   for (let baseOffset = gap.offset; baseOffset < end; baseOffset += count) {
     if (template === undefined || count > end - baseOffset) {
       count = Math.min(count, end - baseOffset)
-      template = repeated(tombstone, count, 'gzip')
+      template = repeated(tombstone, count)
     }
     while (template.length > batchBytesMax && count > 1) {
       count = Math.floor(count / 2)
-      template = repeated(tombstone, count, 'gzip')
+      template = repeated(tombstone, count)
     }
     yield { kind: 'batch', baseOffset, count, bytes: Buffer.from(template), maxTimestamp }
   }
 }
 
-const repeated = (record: RecordInput, count: number, compression: Compression): Buffer =>
-  buildBatch({ records: new Array<RecordInput>(count).fill(record), compression, compressionLevel: 6 })
+const repeated = (record: RecordInput, count: number): Buffer =>
+  buildBatch({ records: new Array<RecordInput>(count).fill(record), compression: 'gzip', compressionLevel: 6 })

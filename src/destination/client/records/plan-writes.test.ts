@@ -110,9 +110,10 @@ test('a record outside the offsets of its batch is refused', () => {
   throws(() => plan([batch]), { kind: 'invalid-records' })
 })
 
-test('a filler takes less than half a byte per offset, and has a key', () => {
+test('a filler takes 1.4 bytes per offset, needs only gzip, and has a key', () => {
   const bytes = fillerBatch(FILLER_RECORDS_MAX)
-  ok(bytes.length < 0.45 * FILLER_RECORDS_MAX)
+  ok(bytes.length < 1.45 * FILLER_RECORDS_MAX)
+  deepEqual(compressionOf(readBatchHeader(bytes, 0)), 'gzip')
   const records = produce({
     kind: 'batch',
     baseOffset: 0,
