@@ -41,6 +41,8 @@ export interface ClientDestinationOptions {
   readonly members: Pick<Members, 'membership' | 'store'> & {
     readonly stateLog: { readonly leadership: Pick<Members['stateLog']['leadership'], 'term'> }
   }
+  /** An existing topic, from which the brokers' topic defaults are read. Default: the state topic. */
+  readonly referenceTopic?: string
   /** Calls `finishCalls.serve` on another node. */
   readonly finishAt: FinishCallsOptions['send']
   /** The link's principal, such as `User:lockstep`, if its credentials do not reveal it. */
@@ -88,7 +90,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     client,
     store,
     underLease,
-    referenceTopic: clientStateTopicName,
+    referenceTopic: options.referenceTopic ?? clientStateTopicName,
     clock,
     logger,
   })

@@ -25,7 +25,7 @@ export class CoordinatorConnection {
   #connection: BrokerConnection | undefined
 
   /** `permission` names the group or the transactional id. */
-  constructor(environment: Environment, permission: typeof groupPermission | typeof transactionPermission) {
+  constructor(environment: Environment, permission: NeededPermission & { readonly name: string }) {
     this.#environment = environment
     this.#permission = permission
   }

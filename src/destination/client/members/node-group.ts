@@ -9,6 +9,7 @@ import { sleep, type Timer } from '../../../core/clock.ts'
 import { Deadline } from '../../../core/deadline.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { randomUuid } from '../../../core/uuid.ts'
+import type { NeededPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { JoinGroupApi, type JoinGroupResponse } from '../../../protocol/messages/11-join-group.ts'
 import { HeartbeatApi } from '../../../protocol/messages/12-heartbeat.ts'
@@ -27,7 +28,6 @@ import {
 import { CoordinatorConnection, groupPermission } from './coordinator-connection.ts'
 import type { Environment } from './environment.ts'
 import { Listeners } from './listeners.ts'
-import { nodesGroupId as groupId } from './names.ts'
 import { checkCode, Refused } from './refusals.ts'
 import { within } from './time-limit.ts'
 
@@ -36,6 +36,8 @@ export interface NodeGroupOptions extends Environment {
   readonly signatures: ProposalSignatures
   /** Also the rebalance timeout. */
   readonly sessionTimeoutMs: number
+  /** Default: the group of the nodes. */
+  readonly groupId?: string
 }
 
 /** What proves to the group coordinator that this node is the link coordinator. */
@@ -58,6 +60,7 @@ export class NodeGroup {
   /** Notified after any getter may have changed. */
   readonly changes = new Listeners()
   readonly #options: NodeGroupOptions
+  readonly #permission: NeededPermission & { readonly name: string }
   readonly #connection: CoordinatorConnection
   readonly #stopping = new AbortController()
   #memberId = ''
@@ -74,7 +77,8 @@ export class NodeGroup {
     this.#options = options
     this.nodeId = options.nodeId
     this.leaseMs = LEASE * options.sessionTimeoutMs
-    this.#connection = new CoordinatorConnection(options, groupPermission)
+    this.#permission = { ...groupPermission, name: options.groupId ?? groupPermission.name }
+    this.#connection = new CoordinatorConnection(options, this.#permission)
   }
 
   /** The last assignment, which may be outdated. */
@@ -106,9 +110,11 @@ export class NodeGroup {
 
   /** Why `isCurrent` is false. */
   get fault(): string {
-    if (this.#error) return `this node has no session in group ${groupId}: ${this.#error.message}`
-    if (this.#isStable) return `the heartbeats of this node in group ${groupId} are late`
-    return this.#assignment ? `group ${groupId} is rebalancing` : `this node has not joined group ${groupId} yet`
+    if (this.#error) return `this node has no session in group ${this.#groupId}: ${this.#error.message}`
+    if (this.#isStable) return `the heartbeats of this node in group ${this.#groupId} are late`
+    return this.#assignment
+      ? `group ${this.#groupId} is rebalancing`
+      : `this node has not joined group ${this.#groupId} yet`
   }
 
   /** `prepare` runs before each JoinGroup, while `isCurrent` is false, and describes this node. */
@@ -122,6 +128,10 @@ export class NodeGroup {
     this.#connection.close()
     await this.#running
     await this.#leave()
+  }
+
+  get #groupId(): string {
+    return this.#permission.name
   }
 
   async #run(prepare: () => Promise<GroupNode>): Promise<void> {
@@ -140,7 +150,7 @@ export class NodeGroup {
         if (this.#endsGeneration(error)) continue
         this.#connection.reset()
         if (messageOf(error) !== this.#error?.message)
-          logger.warn('a request for the group of the nodes failed', { group: groupId, error: messageOf(error) })
+          logger.warn('a request for the group of the nodes failed', { group: this.#groupId, error: messageOf(error) })
         this.#error = error instanceof Error ? error : new Error(messageOf(error))
         this.changes.notify()
         // Each attempt of a node that is not admitted makes the others rebalance.
@@ -167,10 +177,10 @@ export class NodeGroup {
     const lease = new Deadline(clock, this.leaseMs)
     const { errorCode } = await this.#connection.send(
       HeartbeatApi,
-      { groupId, generationId: this.#assignment?.generation ?? -1, memberId: this.#memberId },
+      { groupId: this.#groupId, generationId: this.#assignment?.generation ?? -1, memberId: this.#memberId },
       { min: 0, max: 4, timeoutMs: REQUEST_TIMEOUT * sessionTimeoutMs },
     )
-    checkCode('Heartbeat', errorCode, groupPermission)
+    checkCode('Heartbeat', errorCode, this.#permission)
     // A group coordinator that is still loading accepts every heartbeat, also that of a member that was removed. Only
     // JoinGroup can therefore restore a lease that has ended.
     if (!this.isMember) throw new BrokerError('Heartbeat', ErrorCode.REBALANCE_IN_PROGRESS)
@@ -184,10 +194,15 @@ export class NodeGroup {
     const lease = new Deadline(clock, this.leaseMs)
     const synced = await this.#connection.send(
       SyncGroupApi,
-      { groupId, generationId, memberId, assignments: joined.leader === memberId ? this.#assignments(joined) : [] },
+      {
+        groupId: this.#groupId,
+        generationId,
+        memberId,
+        assignments: joined.leader === memberId ? this.#assignments(joined) : [],
+      },
       { min: 0, max: 4, timeoutMs: REBALANCE_WAIT * sessionTimeoutMs },
     )
-    checkCode('SyncGroup', synced.errorCode, groupPermission)
+    checkCode('SyncGroup', synced.errorCode, this.#permission)
     const assignment = decodeSigned('assignment', synced.assignment, signatures)
     const isAdmitted = assignment?.nodes.some(({ incarnation }) => incarnation === node.incarnation)
     if (!isAdmitted || assignment?.generation !== generationId) {
@@ -210,7 +225,7 @@ export class NodeGroup {
     const timeouts = { sessionTimeoutMs, rebalanceTimeoutMs: sessionTimeoutMs }
     const response = await this.#connection.send(
       JoinGroupApi,
-      { groupId, ...timeouts, memberId: this.#memberId, protocolType, protocols },
+      { groupId: this.#groupId, ...timeouts, memberId: this.#memberId, protocolType, protocols },
       { min: 1, max: 7, timeoutMs: REBALANCE_WAIT * sessionTimeoutMs },
     )
     const { errorCode, memberId } = response
@@ -222,8 +237,10 @@ export class NodeGroup {
           'choose one between its group.min.session.timeout.ms and group.max.session.timeout.ms',
       )
     if (errorCode === ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
-      throw new Refused(`group ${groupId} has members that are not Lockstep nodes of a compatible version: stop them`)
-    checkCode('JoinGroup', errorCode, groupPermission)
+      throw new Refused(
+        `group ${this.#groupId} has members that are not Lockstep nodes of a compatible version: stop them`,
+      )
+    checkCode('JoinGroup', errorCode, this.#permission)
     return response
   }
 
@@ -256,9 +273,13 @@ export class NodeGroup {
     this.changes.notify()
     if (memberId === '') return
     // A JoinGroup request may still block the other connection.
-    const connection = new CoordinatorConnection(this.#options, groupPermission)
+    const connection = new CoordinatorConnection(this.#options, this.#permission)
     const timeoutMs = REQUEST_TIMEOUT * sessionTimeoutMs
-    const leaving = connection.send(LeaveGroupApi, { groupId, members: [{ memberId }] }, { min: 3, max: 4, timeoutMs })
+    const leaving = connection.send(
+      LeaveGroupApi,
+      { groupId: this.#groupId, members: [{ memberId }] },
+      { min: 3, max: 4, timeoutMs },
+    )
     await within(leaving, clock, timeoutMs, () => 'LeaveGroup timed out').catch(error =>
       logger.warn('this node could not leave the group of the nodes', { error: messageOf(error) }),
     )
@@ -270,5 +291,5 @@ function exclusionReason(assignment: Assignment | undefined, { nodeId }: GroupNo
   const twin = assignment?.nodes.find(other => other.nodeId === nodeId)
   return twin
     ? `the node at ${twin.restUrl} already has id ${nodeId}: give this node another REST address`
-    : `the other members of group ${groupId} have other secret keys: use the same lockstep.secret.key.file on all nodes`
+    : `the other members of group ${groupPermission.name} have other secret keys: use the same lockstep.secret.key.file on all nodes`
 }

@@ -40,12 +40,19 @@ const shortLived = {
   configs: { ...sizeLimit, 'retention.ms': String(HOUR_MS), 'segment.ms': String(HOUR_MS) },
 } as const
 
+export const internalTopics = (
+  environment: Environment,
+  [state, inbox, status]: readonly [state: string, inbox: string, status: string],
+): [state: RemoteTopic, inbox: RemoteTopic, status: RemoteTopic] => [
+  new RemoteTopic({ ...environment, ...compacted, name: state }),
+  new RemoteTopic({ ...environment, ...shortLived, name: inbox }),
+  new RemoteTopic({ ...environment, ...compacted, name: status }),
+]
+
 /** Creates the internal topics if they do not exist, and loads the store. The caller closes the client. */
 export async function openMembers(options: MembersOptions): Promise<Members> {
   const { client, statusTopic, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options
-  const topic = new RemoteTopic({ ...options, ...compacted, name: clientStateTopicName })
-  const inbox = new RemoteTopic({ ...options, ...shortLived, name: clientInboxTopicName })
-  const status = new RemoteTopic({ ...options, ...compacted, name: statusTopic })
+  const [topic, inbox, status] = internalTopics(options, [clientStateTopicName, clientInboxTopicName, statusTopic])
   await Promise.all([topic.ensure(), inbox.ensure()])
   const replica = new StateReplica(options, topic)
   await replica.load().catch(async error => {
