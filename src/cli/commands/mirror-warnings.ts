@@ -40,6 +40,13 @@ export function warnOfMirrors(context: CommandContext, mirrors: readonly MirrorD
   printWarnings(context, warningsOf(found))
 }
 
+/** The cause is usually the same for all mirrors, so the first one stands for them. */
+export function warnOfUnfenced(context: CommandContext, mirrors: readonly MirrorData[]): void {
+  const [first, ...others] = mirrors.flatMap(mirror => mirror.write_fence_warning ?? [])
+  const more = others.length > 0 ? ` Clients can also write to ${counted(others.length, 'more mirror topic')}.` : ''
+  if (first !== undefined) printWarnings(context, [first + more])
+}
+
 /** Every reason in the rows of a dry run. */
 export const dryRunWarnings = (rows: readonly AlterRow[]): string[] =>
   warningsOf(rows.flatMap(row => (row.health_reasons ?? []).map(reason => ({ topic: row.mirror_topic_name, reason }))))

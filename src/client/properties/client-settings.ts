@@ -77,11 +77,12 @@ function reconnectBackoff(configs: ClientConfigs): ClientSettings['reconnectBack
   return { initialMs, maxMs, isExplicit: hasInitial || hasMax }
 }
 
+export const usesIam = (security: SecurityTexts): boolean =>
+  security['sasl.mechanism']?.toUpperCase() === 'AWS_MSK_IAM' ||
+  isIamTokenHandler(security['sasl.login.callback.handler.class'])
+
 function connectionRateMax(configs: ClientConfigs, security: SecurityTexts): number | undefined {
-  const usesIam =
-    security['sasl.mechanism']?.toUpperCase() === 'AWS_MSK_IAM' ||
-    isIamTokenHandler(security['sasl.login.callback.handler.class'])
-  return configs.value('max.connection.creation.rate') ?? (usesIam ? IAM_CONNECTION_RATE : undefined)
+  return configs.value('max.connection.creation.rate') ?? (usesIam(security) ? IAM_CONNECTION_RATE : undefined)
 }
 
 /** The security properties that are set, and the defaults that the connection needs. */

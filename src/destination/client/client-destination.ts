@@ -47,8 +47,10 @@ export interface ClientDestinationOptions {
   readonly finishAt: FinishCallsOptions['send']
   /** The link's principal, such as `User:lockstep`, if its credentials do not reveal it. */
   readonly principal?: string | undefined
-  /** The brokers' `allow.everyone.if.no.acl.found`. */
+  /** The brokers' `allow.everyone.if.no.acl.found`. If it is undefined, the nodes probe for it. */
   readonly allowsIfNoAcl?: boolean | undefined
+  /** False for mirrors that no ACL of the nodes protects. Default: true. */
+  readonly hasAclFence?: boolean | undefined
   readonly appender: Pick<AppenderOptions, 'fillOffsetsPerSecond' | 'markersPerSecond' | 'producerIdExpirationMs'> & {
     readonly fillPolicy: FillPolicy
   }
@@ -76,7 +78,7 @@ const MIRROR_OPERATIONS = ['READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'] 
 
 /** Resolves when the cluster's topics, configs and ACLs are in memory. */
 export async function openClientDestination(options: ClientDestinationOptions): Promise<ClientDestination> {
-  const { client, members, clock, random, logger, principal, allowsIfNoAcl = false } = options
+  const { client, members, clock, random, logger, principal, allowsIfNoAcl, hasAclFence = true } = options
   const { membership, store } = members
   const { clusterId } = await client.pool.metadata([])
   const likelyPrincipals = await likelyPrincipalsOf(client)
@@ -94,7 +96,16 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     clock,
     logger,
   })
-  const fence = new ClientFence({ cache, store, principal, likelyPrincipals, allowsIfNoAcl, clock })
+  const fence = new ClientFence({
+    cache,
+    store,
+    principal,
+    likelyPrincipals,
+    client,
+    clock,
+    hasAclFence,
+    allowsIfNoAcl,
+  })
   const parts = { ...options, cache, fence, missingOn: topicPermissions(client) }
   const topics = writerTopics(parts)
   const fillPolicy = (topicId: Uuid): FillPolicy =>
@@ -172,6 +183,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     previewMirror: mirror => previewMirror(parts, mirror),
     fillerWarning: topicId => fillers.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
     searchWarning: topicId => searches.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
+    fenceWarning: topic => fenceWarning(fence, topic),
     acceptFillers: options.appender.fillPolicy.acceptsFillers
       ? undefined
       : topicId => appender.acceptFillers(topicId, cache.requireTopic(topicId).partitions),
@@ -254,15 +266,20 @@ function releaseCheck({ client, clock, cache, fence, missingOn }: Parts): Client
   }
 }
 
+function fenceWarning(fence: ClientFence, topic: string): string | undefined {
+  const weakness = fence.acls.weakness(topic)
+  return weakness && `Clients can write to "${topic}", because ${weakness}. A foreign write fails the mirror.`
+}
+
 async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<string[]> {
   const { client, cache, fence, appender, missingOn } = parts
   const { topic, configs, source } = mirror
-  const weakness = fence.acls.weakness(topic)
-  const unfenced = `Clients can write to "${topic}", because ${weakness}. A foreign write fails the mirror.`
-  const missing = await missingOn(topic, MIRROR_OPERATIONS)
+  await fence.acls.prepare()
+  const unfenced = fenceWarning(fence, topic)
+  const missing = fence.acls.grantsItself ? [] : await missingOn(topic, MIRROR_OPERATIONS)
   const warnings = [
     ...missing.map(cause => `Mirroring "${topic}" can stall, because ${cause}`),
-    ...(weakness === undefined ? [] : [unfenced]),
+    ...(unfenced === undefined ? [] : [unfenced]),
   ]
   if (!source) return warnings
   const copy = {

@@ -189,6 +189,8 @@ export interface MirrorView {
   readonly deleteRetentionRatio?: number | undefined
   /** Only while the link forwards produce requests, and until the mirror has stopped. */
   readonly traffic?: ProduceTraffic
+  /** Present while clients can write to the mirror. It does not lower the health, because it may be a choice. */
+  readonly fenceWarning?: string
   readonly allowedActions: readonly string[]
   /** What the state allows but the destination cannot do. The reason names an alternative. Absent if none. */
   readonly refusedActions?: readonly { readonly action: string; readonly reason: string }[]

@@ -127,10 +127,20 @@ export class Reconciler {
       )
     }
     this.#pollRetryWindows()
+    this.#withdrawAccess()
     for (const { linkId, deletingSinceMs } of desired.links()) {
       if (deletingSinceMs === undefined || desired.problemOf(linkId) !== undefined) continue
       this.#continue(`deletion of ${linkQueue(linkId)}`, () => finishLinkDeletion(this.#context, linkId))
     }
+  }
+
+  /** The nodes keep their access to a topic until STOPPED is durable, because they may have to repeat the stop. */
+  #withdrawAccess(): void {
+    const { desired } = this.#context
+    const isMirror = (topic: string): boolean =>
+      desired.links().some(({ linkId }) => (desired.mirror(linkId, topic)?.state ?? 'STOPPED') !== 'STOPPED')
+    const withdraw = async () => await this.#context.admin().fence?.withdraw?.(isMirror)
+    withdraw().catch(error => this.#failed("could not remove the nodes' access to stopped mirrors", error))
   }
 
   /** Nothing notifies the coordinator when a forwarded producer can no longer retry. */

@@ -13,6 +13,9 @@ export type FenceKind = 'standard' | 'changing' | 'forwarding'
 /** The standard fence's ALLOW ALL and DENY WRITE for `User:*`. An operator can create identical entries. */
 export type FenceAcl = 'allow' | 'deny'
 
+/** Earlier releases read it as a principal that matches no ACL. */
+export const fenceAllowOf = (principal: string): string => `ALLOW ${principal}`
+
 export interface ForwardingFence {
   /** The topic configs that it overrides in addition to those of the standard fence. */
   readonly overriddenConfigs: ReadonlySet<string>
@@ -50,7 +53,10 @@ export interface ExternalFence {
    * keep such a topic open to every principal.
    */
   obsoleteAllows(): readonly AclBinding[]
-  /** The principals that have a DENY WRITE only for the fence. Absent if the fence names no principal. */
+  /**
+   * The principals that have a DENY WRITE only for the fence, and `fenceAllowOf` those whose ALLOW entries on the topic
+   * belong to it. Absent if the fence names no principal.
+   */
   deniedWriters?(topic: string): readonly string[]
   /** Present if a link that forwards needs another fence. `FenceAdmin.change` is then present too. */
   readonly forwarding?: ForwardingFence | undefined
@@ -65,6 +71,8 @@ export interface FenceAdmin {
   change?(request: FenceChange): Promise<void>
   /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. It leaves `keptAcls`. */
   forget(topic: string, keptAcls?: readonly FenceAcl[]): Promise<void>
+  /** Removes the access that the nodes needed until a mirror was STOPPED or deleted. Level-triggered. */
+  withdraw?(isMirror: (topic: string) => boolean): Promise<void>
 }
 
 /** Turns a topic that has records into a mirror. Any process may repeat a call, which rejects with its blocker. */

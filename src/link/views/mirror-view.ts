@@ -39,6 +39,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
   const lags = lagViews(context, record)
   const firstFailure = record.failures[0]
   const traffic = produceTraffic(context, record, live)
+  const fenceWarning = record.state === 'STOPPED' ? undefined : context.destination.fenceWarning?.(record.mirrorTopic)
   return {
     ...shownMirror(context, record, live),
     sourceTopicName: record.sourceTopic,
@@ -51,6 +52,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
     ...summarizeLag(lags, topic?.sourcePartitions),
     deleteRetentionRatio: deleteRetentionRatio(context, record, live),
     ...(traffic && { traffic }),
+    ...(fenceWarning !== undefined && { fenceWarning }),
     ...actionsOf(context, record),
     stateTransitionErrors: record.state === 'PENDING_STOPPED' ? [...(topic?.promotion?.errors ?? [])] : [],
     stopPoints: record.stopPoints.map(({ partition, stopOffset, lastSourceEpoch, timeMs }) => ({

@@ -12,6 +12,13 @@ export const clientModeProperties = {
       'for OAuth, IAM and mapped names.',
     check: text => (/^[^:]+:./.test(text) ? undefined : `must look like User:lockstep, not "${text}"`),
   }),
+  'lockstep.client.acl.fence.enable': booleanRow({
+    default: true,
+    mutable: false,
+    doc:
+      'In client mode, keeps producers out of mirrors with ACLs. Disable it, on all nodes, only if the destination ' +
+      'cannot create ACLs. Any client with WRITE permission can then fail a mirror, and every mirror shows a warning.',
+  }),
   'lockstep.client.gap.fill': enumRow({
     default: 'markers',
     values: ['markers', 'transactions', 'none'] as const,

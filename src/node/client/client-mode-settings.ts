@@ -15,7 +15,9 @@ export interface ClientModeSettings {
   readonly destination: ClientSettings
   /** Undefined if the credentials name it. */
   readonly principal: string | undefined
-  readonly allowsIfNoAcl: boolean
+  /** Undefined if the file does not state it. */
+  readonly allowsIfNoAcl: boolean | undefined
+  readonly hasAclFence: boolean
   readonly appender: {
     readonly fillPolicy: FillPolicy
     readonly fillOffsetsPerSecond: number
@@ -98,13 +100,17 @@ export function clientModeSettings(
     problems.push(
       'lockstep.secret.key.file is required in client mode, with the same key on all nodes. Create one with: openssl rand -base64 32',
     )
+  const allowsIfNoAcl = properties.get('allow.everyone.if.no.acl.found')?.toLowerCase()
+  if (allowsIfNoAcl !== undefined && allowsIfNoAcl !== 'true' && allowsIfNoAcl !== 'false')
+    warnings.push(`allow.everyone.if.no.acl.found is "${allowsIfNoAcl}", which counts as false`)
   const ignored = names.filter(name => !APPLIED.test(name) && !isDestinationProperty(name) && !REFUSED.has(name))
   ignored.push(...checked.ignored.map(name => PREFIX + name))
   if (ignored.length > 0) warnings.push(`these properties have no effect in client mode: ${ignored.sort().join(', ')}`)
   return {
     destination: clientSettings(checked.overrides, 'lockstep'),
     principal: own('destination.principal'),
-    allowsIfNoAcl: properties.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true',
+    allowsIfNoAcl: allowsIfNoAcl === undefined ? undefined : allowsIfNoAcl === 'true',
+    hasAclFence: own('lockstep.client.acl.fence.enable') ?? true,
     appender: {
       fillPolicy: {
         gaps: own('lockstep.client.gap.fill') ?? 'none',

@@ -82,12 +82,13 @@ async function openLinks({ settings, environment: { logger }, startup, client }:
   const { membership, stateLog, statusLog, relay } = members
   const forwarding = new NodeForwarding({ nodeId, signatures: ofRequests, cluster: membership, clock })
   const nodes = new NodeCalls({ nodeId, cluster: membership, term: () => stateLog.leadership.term, forwarding, relay })
-  const { principal, allowsIfNoAcl, appender } = mode
+  const { principal, allowsIfNoAcl, hasAclFence, appender } = mode
   const destination = await openClientDestination({
     ...shared,
     members,
     principal,
     allowsIfNoAcl,
+    hasAclFence,
     appender,
     finishAt: (id, requests) => nodes.finish(id, requests),
   })

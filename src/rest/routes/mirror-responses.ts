@@ -32,6 +32,7 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
     reason: mirror.reason,
     ...healthData(mirror.health),
     held: mirror.held,
+    ...(mirror.fenceWarning !== undefined && { write_fence_warning: mirror.fenceWarning }),
     ...(mirror.traffic && {
       produce_traffic: {
         direct_records_per_second: mirror.traffic.directRecordsPerSecond,

@@ -81,6 +81,8 @@ export const MirrorData = item('KafkaMirrorData', {
   ...mirrorHealthFields,
   held: Type.Boolean(),
   ...lagFields,
+  /** Only in client mode, while clients can write to the mirror. It names the cause and the remedy. */
+  write_fence_warning: Type.Optional(Type.String()),
   /**
    * Only while the link forwards produce requests, and until the mirror has stopped. Unknown values are null, for
    * example after a restart or while the mirror lags. The rates are averages over at most the last minute.

@@ -153,6 +153,7 @@ function Reasons({ mirror }: { readonly mirror: MirrorData }) {
         </Notice>
       ))}
       {isShown ? null : <Notice tone={toneOf(mirror.mirror_status) === 'calm' ? 'calm' : 'warn'}>{reason}</Notice>}
+      {mirror.write_fence_warning ? <Notice tone="warn">{mirror.write_fence_warning}</Notice> : null}
       <Reversal reversal={mirror.reversal} />
       <Refusals refused={mirror.refused_actions ?? []} />
       {mirror.held ? (

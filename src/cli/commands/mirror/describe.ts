@@ -7,7 +7,7 @@ import { trafficText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printFacts, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText, grouped, timeText } from '../../words.ts'
-import { warnOfMirrors } from '../mirror-warnings.ts'
+import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 import { lagText } from './list.ts'
 import { peerText } from './wait.ts'
 
@@ -83,7 +83,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   if (mirror.produce_traffic && context.format !== 'human') columns.push(TRAFFIC)
   if (context.format !== 'human') columns.push(...HEALTH)
   printRows(context, rows, { columns, empty: '' })
-  if (context.format !== 'human') return
+  if (context.format !== 'human') return warnOfUnfenced(context, [mirror])
   const note = (text: string) => {
     context.terminal.out('\n')
     printText(context.terminal, text)
@@ -114,6 +114,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
       context.terminal.out(`  Partition ${range.partition}: ${range.start_offset} to ${range.end_offset - 1}\n`)
     if (mirror.stranded.may_be_retried) note(`${RETRIED_RECORDS}.`)
   }
+  if (mirror.write_fence_warning !== undefined) note(`Warning: ${mirror.write_fence_warning}`)
   if (mirror.reversal) note(reversalText(mirror.reversal))
   note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)
   for (const [reason, refused] of Map.groupBy(mirror.refused_actions ?? [], each => each.reason))

@@ -7,7 +7,7 @@ import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
 import { dateText, grouped, orUnknown, timeText } from '../../words.ts'
-import { warnOfMirrors } from '../mirror-warnings.ts'
+import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 
 const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Link Name', key: 'link_name', value: mirror => mirror.link_name },
@@ -92,6 +92,7 @@ export const listMirrors: CommandAction<Options> = async (context, _args, { link
   const data = await context.admin.listMirrors(link, { status: mirrorStatus?.toUpperCase() })
   printRows(context, data, { columns: columnsOf(context, data), empty: 'No mirror topics.' })
   warnOfMirrors(context, data)
+  warnOfUnfenced(context, data)
 }
 
 function columnsOf({ format, terminal }: CommandContext, mirrors: readonly MirrorData[]): Column<MirrorData>[] {

@@ -13,7 +13,10 @@ import type { SendChange } from '../changes-in-flight.ts'
 import { aclCreations, aclDeletions } from './admin-requests.ts'
 import type { Propagation } from './propagation.ts'
 
-export const coversName = ({ patternType, resourceName }: AclBinding, name: string): boolean =>
+export const coversName = (
+  { patternType, resourceName }: Pick<AclBinding, 'patternType' | 'resourceName'>,
+  name: string,
+): boolean =>
   patternType === AclPattern.PREFIXED ? name.startsWith(resourceName) : [name, WILDCARD].includes(resourceName)
 
 export const coversTopic = (acl: AclBinding, topic: string): boolean =>
@@ -90,10 +93,8 @@ export class AclCache {
     try {
       const results = await Promise.all(acls.map(isPresent ? this.#create : this.#delete))
       // Kafka's own message for a missing permission is a dump of the request.
-      const refused = refusals(
-        acls,
-        results.map(result => explained(result, { operation: 'ALTER', resource: 'CLUSTER' })),
-      )
+      const explanations = results.map(result => explained(result, { operation: 'ALTER', resource: 'CLUSTER' }))
+      const refused = await this.#stillNeeded(refusals(acls, explanations), isPresent)
       const unchanged = new Set(refused.map(({ acl }) => acl))
       const changed = acls.filter(acl => !unchanged.has(acl))
       for (const acl of changed)
@@ -105,6 +106,14 @@ export class AclCache {
     } finally {
       this.#version++
     }
+  }
+
+  /** Some authorizers refuse even a change without effect. The operator may have made it by other means. */
+  async #stillNeeded(refused: AclRefusal[], isPresent: boolean): Promise<AclRefusal[]> {
+    const found = refused.length === 0 ? undefined : await this.#client.describeAcls().catch(() => undefined)
+    if (!found) return refused
+    const shown = new Set(found.map(aclKey))
+    return refused.filter(({ acl }) => shown.has(aclKey(acl)) !== isPresent)
   }
 
   async #shows(brokerId: number, acls: readonly AclBinding[], isPresent: boolean): Promise<boolean> {

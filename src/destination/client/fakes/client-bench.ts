@@ -55,19 +55,21 @@ export class ClientBench {
   readonly leadership: { term: number | undefined } = { term: 1 }
   hasLease = true
   readonly #opened: { close(): Promise<void> }[] = []
+  readonly authorizer: StandardAuthorizer
 
-  private constructor(node: TestNode) {
+  private constructor(node: TestNode, authorizer: StandardAuthorizer) {
+    this.authorizer = authorizer
     this.node = node
   }
 
-  /** The link is `User:link`, and a super user like `User:admin`. */
-  static async start(t: TestContext): Promise<ClientBench> {
+  /** The link is `User:link`, and a super user like `User:admin` unless `isBound` is set. */
+  static async start(t: TestContext, { allowIfNoAcl = false, isBound = false } = {}): Promise<ClientBench> {
     const authorizer = new StandardAuthorizer({
-      superUsers: new Set(['User:link', 'User:admin']),
-      allowIfNoAcl: false,
+      superUsers: new Set(isBound ? ['User:admin'] : ['User:link', 'User:admin']),
+      allowIfNoAcl,
     })
     const file = new Map([['offsets.topic.num.partitions', '1']])
-    const bench = new ClientBench(await TestNode.start({ clock, authorizer, file }))
+    const bench = new ClientBench(await TestNode.start({ clock, authorizer, file }), authorizer)
     t.after(async () => {
       for (const opened of bench.#opened) await opened.close()
       await bench.node.close()
@@ -94,6 +96,7 @@ export class ClientBench {
       },
       finishAt: () => Promise.reject(new Error('there is no other node')),
       principal: 'User:link',
+      allowsIfNoAcl: false,
       appender: { fillPolicy: { gaps: 'markers', tombstones: false } },
       clock,
       random: seededRandom(1),

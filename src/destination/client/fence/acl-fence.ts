@@ -2,18 +2,33 @@
  * Keeps mirrors read-only with a DENY WRITE for each other principal that an ACL lets write. A synced grant is created
  * after that DENY, so it takes effect at the release, even if the source is lost by then.
  */
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { usesIam } from '../../../client/properties/client-settings.ts'
 import { Batcher } from '../../../core/batcher.ts'
+import type { Clock } from '../../../core/clock.ts'
 import { listed } from '../../../core/listed.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
-import type { AclBinding, AclRefusal, ClusterAcls } from '../../../link/ports/index.ts'
+import { type AclBinding, type AclRefusal, type ClusterAcls, fenceAllowOf } from '../../../link/ports/index.ts'
 import { aclKey } from '../../../metadata/acl.ts'
 import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import type { Store } from '../members/members.ts'
 import { clientStateTopicName } from '../members/names.ts'
 import { StoredValues } from '../stored-values.ts'
-import { denyWrite, EVERYONE, grantsWrite, grantsWriteToEveryone, lockedOutOf } from './fence-rules.ts'
-import { requireNoRefusal, WithheldGrants } from './withheld-grants.ts'
+import { DefaultAccess, isProbe, STATE_THE_DEFAULT } from './default-access.ts'
+import {
+  DELETE_THEM,
+  denyWrite,
+  EVERYONE,
+  grantsWrite,
+  grantsWriteToEveryone,
+  lockedOutOf,
+  NOT_CREATED,
+  requireNoRefusal,
+  WITHOUT_FENCE,
+} from './fence-rules.ts'
+import { KeptAccess } from './kept-access.ts'
+import { WithheldGrants } from './withheld-grants.ts'
 
 export interface AclFenceOptions {
   readonly cache: Pick<ClusterCache, 'acls' | 'facts' | 'topics'>
@@ -22,9 +37,17 @@ export interface AclFenceOptions {
   readonly principal: string | undefined
   /** The principals that the link's credentials suggest. The brokers may map them to other names. */
   readonly likelyPrincipals: readonly string[]
-  /** The brokers' `allow.everyone.if.no.acl.found`, which they do not report. */
-  readonly allowsIfNoAcl: boolean
+  /** The brokers' `allow.everyone.if.no.acl.found`, if the operator has stated it. */
+  readonly allowsIfNoAcl: boolean | undefined
+  /** False if the operator has chosen mirrors without a fence. What an earlier fence has created goes at the stop. */
+  readonly hasAclFence: boolean
+  readonly client: KafkaClient
+  readonly clock: Clock
 }
+
+const SET_PRINCIPAL =
+  'the nodes do not know their principal. Set destination.principal to the name that the brokers use'
+const IAM = 'ACLs do not bind IAM identities. Grant kafka-cluster:WriteData on it only after the stop'
 
 export class AclFence {
   readonly #options: AclFenceOptions
@@ -32,7 +55,12 @@ export class AclFence {
   /** By fenced topic, the principals whose DENY belongs to the fence. Each is stored before its DENY is created. */
   readonly #denied: StoredValues<readonly string[]>
   readonly #withheld: WithheldGrants
+  readonly #defaults: DefaultAccess
+  readonly #kept: KeptAccess
+  readonly #usesIam: boolean
   readonly #queue = new SerialQueue()
+  /** The call of `withdraw` that waits in the queue. */
+  #withdrawal: Promise<void> | undefined
   /** One batcher keeps the order of the calls, so that an earlier `guard` cannot undo a release. */
   readonly #changes = new Batcher<readonly [topic: string, isFenced: boolean], readonly string[]>(changes =>
     this.#queue.run(async () => {
@@ -48,7 +76,18 @@ export class AclFence {
     this.#options = options
     this.#acls = options.cache.acls
     this.#denied = new StoredValues(options.store, 'fence/')
-    this.#withheld = new WithheldGrants(this.#acls, options.store)
+    const { principal, likelyPrincipals, client } = options
+    const candidates = principal === undefined ? likelyPrincipals : [principal]
+    this.#usesIam = usesIam(client.options.settings.security)
+    this.#defaults = new DefaultAccess({ ...options, acls: this.#acls, candidates, usesIam: this.#usesIam })
+    this.#kept = new KeptAccess({
+      ...options,
+      acls: this.#acls,
+      defaults: this.#defaults,
+      mirrors: () => this.#denied.keys(),
+      isDenyOfFence: acl => isFenceDeny(acl) && this.#denied.get(acl.resourceName)?.includes(acl.principal) === true,
+    })
+    this.#withheld = new WithheldGrants(this.#acls, options.store, this.#kept)
   }
 
   isFenced(topic: string): boolean {
@@ -56,7 +95,8 @@ export class AclFence {
   }
 
   deniedWriters(topic: string): readonly string[] {
-    return this.#denied.get(topic) ?? []
+    const allowed = new Set(this.#kept.on(topic).map(({ principal }) => fenceAllowOf(principal)))
+    return [...(this.#denied.get(topic) ?? []), ...allowed]
   }
 
   /** Fences a name, also before its topic exists. Resolves to the principals whose DENY was missing. */
@@ -68,6 +108,25 @@ export class AclFence {
     await this.#changes.call([topic, false])
   }
 
+  /** Removes what the nodes have granted themselves for mirrors that have ended. */
+  withdraw(isMirror: (topic: string) => boolean): Promise<void> {
+    this.#withdrawal ??= this.#queue.run(async () => {
+      this.#withdrawal = undefined
+      await this.#kept.withdraw(topic => this.isFenced(topic) || isMirror(topic))
+    })
+    return this.#withdrawal
+  }
+
+  /** Makes `weakness` and `grantsItself` current for a mirror that does not exist yet. */
+  async prepare(): Promise<void> {
+    if (this.#createsFence) await this.#queue.run(() => this.#defaults.learn({ ifOld: true }))
+  }
+
+  /** True if the nodes create the ACLs that they lack on a mirror. */
+  get grantsItself(): boolean {
+    return this.#mayAlterAcls && this.#defaults.grantee !== undefined
+  }
+
   /** The ACLs as they will be without mirrors. ACL sync then adopts an entry of the fence that the source has too. */
   intended(): ClusterAcls {
     const { access } = this.#acls
@@ -76,15 +135,19 @@ export class AclFence {
       return { kind: 'security-disabled', reason: "does not let the link's principal describe ACLs" }
     const withheld = this.#withheld.all()
     const denies = this.#denied.keys().flatMap(topic => this.#deniesOf(topic))
-    const hidden = new Set([...denies, ...withheld.flatMap(({ substitutes }) => substitutes)].map(aclKey))
-    const acls = [...this.#acls.all().filter(acl => !hidden.has(aclKey(acl))), ...withheld.map(({ acl }) => acl)]
-    return { kind: 'acls', acls, ...(this.#options.allowsIfNoAcl ? { allowsIfNoAcl: true } : {}) }
+    const substitutes = withheld.flatMap(grant => grant.substitutes)
+    const hidden = new Set([...denies, ...substitutes, ...this.#kept.all()].map(aclKey))
+    const lasting = this.#acls.all().filter(acl => !hidden.has(aclKey(acl)) && !isProbe(acl))
+    const acls = [...lasting, ...withheld.map(({ acl }) => acl)]
+    const allowsIfNoAcl = this.#defaults.allowsEveryone || this.#options.allowsIfNoAcl
+    return { kind: 'acls', acls, ...(allowsIfNoAcl ? { allowsIfNoAcl: true } : {}) }
   }
 
   /** Creates synced ACLs without opening a mirror to writers, or closing one to the link. */
   create(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]> {
     return this.#queue.run(async () => {
-      if (!this.#options.cache.facts.mayAlterAcls) return await this.#acls.create(acls)
+      if (!this.#mayAlterAcls) return await this.#acls.create(acls)
+      await this.#defaults.learn({ ifOld: true })
       const link = { principals: this.#ownPrincipals(), mirrors: this.#denied.keys() }
       const refused: AclRefusal[] = []
       const withheld: AclBinding[] = []
@@ -93,31 +156,50 @@ export class AclFence {
         const name = lockedOutOf(acl, link)
         if (name !== undefined)
           refused.push({ acl, message: `the DENY for ${acl.principal} would lock the link out of '${name}'` })
-        else if (grantsWriteToEveryone(acl) && link.mirrors.some(topic => coversTopic(acl, topic))) withheld.push(acl)
+        else if (this.#lacksPrincipal && this.#kept.closes(acl, link.mirrors))
+          refused.push({
+            acl,
+            message: `a first ACL on '${acl.resourceName}' would lock the link out, and ${SET_PRINCIPAL}`,
+          })
+        else if (
+          this.#createsFence &&
+          grantsWriteToEveryone(acl) &&
+          link.mirrors.some(topic => coversTopic(acl, topic))
+        )
+          withheld.push(acl)
         else created.push(acl)
       }
-      await this.#guard(link.mirrors, created.filter(grantsWrite))
+      await this.#guard(link.mirrors, [...created, ...withheld], created.filter(grantsWrite))
       await this.#withheld.setSynced([...withheld, ...created.filter(grantsWriteToEveryone)], true)
       await this.#withheld.withhold(withheld)
       await this.#disown(created)
-      return [...refused, ...(await this.#acls.create(created))]
+      refused.push(...(await this.#acls.create(created)))
+      await this.#provide(link.mirrors)
+      return refused
     })
   }
 
-  /** A synced DENY that the fence needs is not deleted, but belongs to the fence from then on. */
+  /** A synced ACL that the fence needs is not deleted, but belongs to the fence from then on. */
   delete(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]> {
     return this.#queue.run(async () => {
+      const mirrors = this.#denied.keys()
+      await this.#provide(mirrors, { going: acls })
       await this.#withheld.drop(acls)
+      const adopted = new Set(this.#kept.all().map(aclKey))
       const own = this.#ownPrincipals()
       const isNeeded = (acl: AclBinding): boolean =>
         isFenceDeny(acl) && this.isFenced(acl.resourceName) && this.#writers(acl.resourceName, own).has(acl.principal)
-      const { kept = [], deleted = [] } = Object.groupBy(acls, acl => (isNeeded(acl) ? 'kept' : 'deleted'))
+      const { kept = [], deleted = [] } = Object.groupBy(
+        acls.filter(acl => !adopted.has(aclKey(acl))),
+        acl => (isNeeded(acl) ? 'kept' : 'deleted'),
+      )
       await this.#updateDenied(kept, 'add')
       const refused = await this.#acls.delete(deleted)
       await this.#withheld.setSynced(
         deleted.filter(acl => grantsWriteToEveryone(acl) && !this.#acls.has(acl)),
         false,
       )
+      await this.#provide(mirrors)
       return refused
     })
   }
@@ -126,11 +208,19 @@ export class AclFence {
   weakness(topic: string): string | undefined {
     const { access } = this.#acls
     if (access === 'no-authorizer') return 'the destination has no authorizer'
+    if (!this.#options.hasAclFence)
+      return 'lockstep.client.acl.fence.enable is false. Keep producers away from it until it stops'
     if (access === 'not-authorized' || !this.#options.cache.facts.mayAlterAcls)
       return "the link's principal lacks Alter on the cluster, so it cannot create ACLs"
     const covering = this.#acls.covering(topic)
-    if (covering.length === 0 && this.#options.allowsIfNoAcl)
-      return "it has no ACL, and allow.everyone.if.no.acl.found is true. Grant the link's principal access to it"
+    const { finding, allowsEveryone } = this.#defaults
+    const isInDoubt = covering.length === 0 && finding.kind === 'unknown' && !allowsEveryone
+    if (this.#usesIam)
+      return isInDoubt ? `${IAM}. It has no ACL either, so other clients may write too. ${STATE_THE_DEFAULT}` : IAM
+    if (isInDoubt)
+      return `it has no ACL, unless the brokers deny access without one. The nodes cannot find that out: ${finding.reason}`
+    if (covering.length === 0 && this.#lacksPrincipal)
+      return `it has no ACL, allow.everyone.if.no.acl.found is true, and ${SET_PRINCIPAL}`
     const grants = covering.filter(grantsWrite)
     if (grants.some(grantsWriteToEveryone)) return 'an ACL lets User:* write to it. Replace that with ACLs by name'
     const own = this.#ownPrincipals()
@@ -139,8 +229,27 @@ export class AclFence {
     return `the link may be one of ${listed(spared)}, which keep their Write permission. Set destination.principal`
   }
 
+  get #mayAlterAcls(): boolean {
+    return this.#acls.access === 'readable' && this.#options.cache.facts.mayAlterAcls
+  }
+
+  get #createsFence(): boolean {
+    return this.#mayAlterAcls && this.#options.hasAclFence
+  }
+
+  /** True if a first ACL would lock the nodes out, and they cannot prevent that. */
+  get #lacksPrincipal(): boolean {
+    const { finding } = this.#defaults
+    return finding.kind === 'allowed' && finding.principal === undefined
+  }
+
+  async #provide(...request: Parameters<KeptAccess['provide']>): Promise<void> {
+    if (this.#mayAlterAcls && !this.#lacksPrincipal) await this.#kept.provide(...request)
+  }
+
   #knownPrincipals(): readonly string[] {
-    const { principal, likelyPrincipals } = this.#options
+    const { likelyPrincipals } = this.#options
+    const principal = this.#options.principal ?? this.#defaults.grantee
     if (principal !== undefined) return [principal]
     const ofState = this.#stateWriters()
     return likelyPrincipals.filter(likely => ofState.includes(likely))
@@ -168,14 +277,23 @@ export class AclFence {
   }
 
   #deniesOf(topic: string): AclBinding[] {
-    return this.deniedWriters(topic).map(principal => denyWrite(topic, principal))
+    return (this.#denied.get(topic) ?? []).map(principal => denyWrite(topic, principal))
   }
 
-  /** `coming` are grants that are about to be created. Resolves to the entries that it has created. */
-  async #guard(topics: readonly string[], coming: readonly AclBinding[] = []): Promise<AclBinding[]> {
+  /**
+   * `coming` are synced ACLs, and `grants` those of them that are about to let a principal write. Resolves to the DENY
+   * entries that it has created.
+   */
+  async #guard(
+    topics: readonly string[],
+    coming: readonly AclBinding[] = [],
+    grants: readonly AclBinding[] = [],
+  ): Promise<AclBinding[]> {
+    if (topics.length + coming.length === 0) return []
+    if (this.#createsFence) await this.#defaults.learn({ ifOld: topics.some(topic => !this.isFenced(topic)) })
     const own = this.#ownPrincipals()
-    const missing = (this.#options.cache.facts.mayAlterAcls ? topics : [])
-      .flatMap(topic => [...this.#writers(topic, own, coming)].map(principal => denyWrite(topic, principal)))
+    const missing = (this.#createsFence ? topics : [])
+      .flatMap(topic => [...this.#writers(topic, own, grants)].map(principal => denyWrite(topic, principal)))
       .filter(deny => !this.#acls.has(deny))
     await this.#withheld.retract(topics.filter(topic => !this.isFenced(topic)))
     const toDeny = new Set(missing.map(({ resourceName }) => resourceName))
@@ -183,11 +301,17 @@ export class AclFence {
       this.#updateDenied(missing, 'add'),
       ...topics.filter(topic => !toDeny.has(topic) && !this.isFenced(topic)).map(topic => this.#denied.put(topic, [])),
     ])
-    requireNoRefusal(await this.#acls.create(missing), 'the write fence could not be created')
-    if (this.#options.cache.facts.mayAlterAcls) await this.#withheld.withdraw(topics, () => this.#writableTopics())
+    // A DENY can be the first ACL of a topic, so the nodes' own access comes first.
+    await this.#provide(topics, { coming })
+    requireNoRefusal(await this.#acls.create(missing), NOT_CREATED, WITHOUT_FENCE)
+    if (this.#createsFence) await this.#withheld.withdraw(topics, () => this.#writableTopics())
     // The operator has corrected the link's principal.
     const mistaken = topics.flatMap(topic => this.#deniesOf(topic)).filter(({ principal }) => own.has(principal))
-    requireNoRefusal(await this.#acls.delete(mistaken), "the DENY for the link's own principal could not be deleted")
+    requireNoRefusal(
+      await this.#acls.delete(mistaken),
+      "the DENY for the link's own principal could not be deleted",
+      DELETE_THEM,
+    )
     await this.#updateDenied(mistaken, 'delete')
     return missing
   }
@@ -199,7 +323,8 @@ export class AclFence {
     const mirrors = this.#denied.keys().filter(topic => !released.has(topic))
     await this.#withheld.release([...released], mirrors)
     const denies = [...released].flatMap(topic => this.#deniesOf(topic))
-    requireNoRefusal(await this.#acls.delete(denies), 'the write fence could not be removed')
+    requireNoRefusal(await this.#acls.delete(denies), 'the write fence could not be removed', DELETE_THEM)
+    await this.#kept.release([...released])
     await Promise.all([...released].map(topic => this.#denied.put(topic, undefined)))
   }
 
@@ -208,6 +333,7 @@ export class AclFence {
     const denies = acls.filter(acl => isFenceDeny(acl) && this.isFenced(acl.resourceName))
     await this.#updateDenied(denies, 'delete')
     await this.#withheld.disown(acls)
+    await this.#kept.disown(acls)
   }
 
   async #updateDenied(denies: readonly AclBinding[], update: 'add' | 'delete'): Promise<void> {

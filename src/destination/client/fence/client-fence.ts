@@ -71,6 +71,10 @@ export class ClientFence implements ExternalFence, FenceAdmin {
     if (topic) await this.configs.follow(topic, intended)
   }
 
+  withdraw(isMirror: (topic: string) => boolean): Promise<void> {
+    return this.acls.withdraw(isMirror)
+  }
+
   /** An ordinary topic that has replaced the mirror loses the DENY entries too. Only another mirror keeps them. */
   async forget(topic: string): Promise<void> {
     const successor = this.#cache.topics.byName(topic)

@@ -1,11 +1,34 @@
 /** Which ACLs let a client write to a mirror, which keep it out, and which would lock the link out. */
-import type { AclBinding } from '../../../link/ports/index.ts'
+import { listed } from '../../../core/listed.ts'
+import type { AclBinding, AclRefusal } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS, WILDCARD } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
 import { coversName, coversTopic } from '../cache/acl-cache.ts'
 import { clientInboxTopicName, clientStateTopicName, nodesGroupId, stateTransactionalId } from '../members/names.ts'
 
 export const EVERYONE = 'User:*'
+
+export type ResourcePattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
+
+export const NOT_CREATED = 'the write fence could not be created'
+export const WITHOUT_FENCE =
+  'If the destination cannot create ACLs, set lockstep.client.acl.fence.enable=false on all nodes, and keep ' +
+  'producers away from the mirrors yourself'
+export const DELETE_THEM = 'The nodes retry until they succeed, or until you have deleted these ACLs by other means'
+export const CREATE_THEM = 'The nodes retry until they succeed, or until you have created these ACLs by other means'
+
+const nameIn = (codes: Readonly<Record<string, number>>, code: number): string | undefined =>
+  Object.keys(codes).find(name => codes[name] === code)
+
+export function requireNoRefusal(refused: readonly AclRefusal[], failure: string, remedy: string): void {
+  if (!refused[0]) return
+  const entries = refused.map(
+    ({ acl }) =>
+      `${nameIn(AclPermission, acl.permissionType)} ${nameIn(AclOperation, acl.operation) ?? 'ALL'} for ${acl.principal} ` +
+      `on '${acl.resourceName}'`,
+  )
+  throw new Error(`${failure}: ${refused[0].message.replace(/\.$/, '')} (refused: ${listed(entries)}). ${remedy}`)
+}
 
 export const grantsWrite = ({ resourceType, permissionType, operation }: AclBinding): boolean =>
   resourceType === AclResource.TOPIC &&
@@ -21,13 +44,22 @@ export const onTopic = (acl: AclBinding, topic: string): AclBinding => ({
   patternType: AclPattern.LITERAL,
 })
 
-export const denyWrite = (topic: string, principal: string): AclBinding => ({
+export const topicPattern = (topic: string): ResourcePattern => ({
   resourceType: AclResource.TOPIC,
   resourceName: topic,
   patternType: AclPattern.LITERAL,
+})
+
+export const allow = (pattern: ResourcePattern, principal: string, operation: number): AclBinding => ({
+  ...pattern,
   principal,
   host: WILDCARD,
-  operation: AclOperation.WRITE,
+  operation,
+  permissionType: AclPermission.ALLOW,
+})
+
+export const denyWrite = (topic: string, principal: string): AclBinding => ({
+  ...allow(topicPattern(topic), principal, AclOperation.WRITE),
   permissionType: AclPermission.DENY,
 })
 

@@ -2,22 +2,19 @@
  * Synced ACLs that let every principal write to a mirror. They wait in the state topic until no mirror is left under
  * them, so that a failover can create them without the source. Until then, substitutes grant what is safe.
  */
-import type { AclBinding, AclRefusal } from '../../../link/ports/index.ts'
+import type { AclBinding } from '../../../link/ports/index.ts'
 import { ALL_OPERATIONS, aclKey } from '../../../metadata/acl.ts'
 import { AclOperation } from '../../../metadata/authorizer.ts'
 import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
-import { grantsWrite, onTopic } from './fence-rules.ts'
+import { CREATE_THEM, DELETE_THEM, grantsWrite, onTopic, requireNoRefusal, WITHOUT_FENCE } from './fence-rules.ts'
+import type { KeptAccess } from './kept-access.ts'
 
 interface WithheldGrant {
   readonly acl: AclBinding
   /** The ACLs that exist only in its place. Each is stored before it is created. */
   readonly substitutes: readonly AclBinding[]
-}
-
-export function requireNoRefusal(refused: readonly AclRefusal[], failure: string): void {
-  if (refused[0]) throw new Error(`${failure}: ${refused[0].message}`)
 }
 
 const copiesOf = (acl: AclBinding, topics: readonly string[]): AclBinding[] =>
@@ -29,8 +26,10 @@ export class WithheldGrants {
   readonly #grants: StoredValues<WithheldGrant>
   /** Withheld or not. A grant that is not listed here is the operator's, and is never changed. */
   readonly #synced: StoredValues<AclBinding>
+  readonly #kept: Pick<KeptAccess, 'all' | 'disown'>
 
-  constructor(acls: AclCache, store: Store) {
+  constructor(acls: AclCache, store: Store, kept: Pick<KeptAccess, 'all' | 'disown'>) {
+    this.#kept = kept
     this.#acls = acls
     this.#grants = new StoredValues(store, 'withheld-acl/')
     this.#synced = new StoredValues(store, 'synced-grant/')
@@ -56,7 +55,11 @@ export class WithheldGrants {
       .filter(acl => this.#acls.has(acl) && mirrors.some(topic => coversTopic(acl, topic)))
     if (acls.length === 0) return
     await this.withhold(acls, writable())
-    requireNoRefusal(await this.#acls.delete(acls), 'a synced ACL that lets every client write could not be withheld')
+    requireNoRefusal(
+      await this.#acls.delete(acls),
+      'a synced ACL that lets every client write could not be withheld',
+      WITHOUT_FENCE,
+    )
   }
 
   async withhold(acls: readonly AclBinding[], writable: readonly string[] = []): Promise<void> {
@@ -79,7 +82,7 @@ export class WithheldGrants {
     )
     await this.#substitute(waiting.map(grant => [grant, copiesOf(grant.acl, released)]))
     const acls = due.map(({ acl }) => acl)
-    requireNoRefusal(await this.#acls.create(acls), 'a withheld ACL could not be created')
+    requireNoRefusal(await this.#acls.create(acls), 'a withheld ACL could not be created', CREATE_THEM)
     await this.disown(acls)
     await this.drop(acls)
   }
@@ -92,7 +95,11 @@ export class WithheldGrants {
     )
     const needed = new Set(kept.flatMap(({ substitutes }) => substitutes.map(aclKey)))
     const surplus = gone.flatMap(({ substitutes }) => substitutes).filter(acl => !needed.has(aclKey(acl)))
-    requireNoRefusal(await this.#acls.delete(surplus), 'the substitute of a withheld ACL could not be deleted')
+    requireNoRefusal(
+      await this.#acls.delete(surplus),
+      'the substitute of a withheld ACL could not be deleted',
+      DELETE_THEM,
+    )
     await Promise.all(gone.map(({ acl }) => this.#grants.put(aclKey(acl), undefined)))
   }
 
@@ -101,7 +108,11 @@ export class WithheldGrants {
     if (topics.length === 0) return
     const substitutes = this.all().flatMap(grant => grant.substitutes)
     const granted = substitutes.filter(acl => grantsWrite(acl) && topics.includes(acl.resourceName))
-    requireNoRefusal(await this.#acls.delete(granted), 'the substitute of a withheld ACL could not be deleted')
+    requireNoRefusal(
+      await this.#acls.delete(granted),
+      'the substitute of a withheld ACL could not be deleted',
+      DELETE_THEM,
+    )
     await this.disown(granted)
   }
 
@@ -116,7 +127,8 @@ export class WithheldGrants {
   }
 
   async #substitute(wanted: readonly (readonly [WithheldGrant, readonly AclBinding[]])[]): Promise<void> {
-    const ours = new Set(this.all().flatMap(({ substitutes }) => substitutes.map(aclKey)))
+    if (wanted.length === 0) return
+    const ours = new Set([...this.all().flatMap(({ substitutes }) => substitutes), ...this.#kept.all()].map(aclKey))
     await Promise.all(
       wanted.map(([{ acl, substitutes }, more]) => {
         const added = more.filter(one => !this.#acls.has(one) || ours.has(aclKey(one)))
@@ -124,7 +136,12 @@ export class WithheldGrants {
         return this.#grants.put(aclKey(acl), { acl, substitutes: [...distinct.values()] })
       }),
     )
+    await this.#kept.disown(wanted.flatMap(([, more]) => more))
     const missing = wanted.flatMap(([, more]) => more).filter(acl => !this.#acls.has(acl))
-    requireNoRefusal(await this.#acls.create(missing), 'the substitute of a withheld ACL could not be created')
+    requireNoRefusal(
+      await this.#acls.create(missing),
+      'the substitute of a withheld ACL could not be created',
+      CREATE_THEM,
+    )
   }
 }

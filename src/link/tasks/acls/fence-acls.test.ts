@@ -1,6 +1,7 @@
 /** ACLs of a source that only keep clients out of its mirrors. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { fenceAllowOf } from '../../ports/index.ts'
 import { withoutFenceAcls } from './fence-acls.ts'
 
 const acl = (change: object = {}) => ({
@@ -27,6 +28,16 @@ test('the ACLs of a fence are left out where the topic is a mirror, and nothing 
   ]
   deepEqual(
     withoutFenceAcls([...fence, ...own], topic => (topic === 'mirror' ? ['User:app'] : undefined)),
+    own,
+  )
+})
+
+test('the ALLOW entries of a fence are left out if the source names them', () => {
+  const allow = (principal: string, operation: number) => acl({ principal, operation, permissionType: 3 })
+  const own = [allow('User:node', 3), allow('User:app', 2)]
+  const named = ['User:*', 'User:node'].map(fenceAllowOf)
+  deepEqual(
+    withoutFenceAcls([allow('User:*', 3), allow('User:node', 2), ...own], () => named),
     own,
   )
 })

@@ -2,7 +2,7 @@
  * Recognizes the ACLs with which a Lockstep cluster fences its mirrors. They last only as long as the mirror, so ACL
  * sync does not copy them.
  */
-import type { AclBinding, ExternalFence, FenceAcl } from '../../ports/index.ts'
+import { type AclBinding, type ExternalFence, type FenceAcl, fenceAllowOf } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import { allowEveryone, denyWrites } from './write-block-acls.ts'
 
@@ -40,11 +40,14 @@ export function operatorAclsOf(desired: DesiredState, fence: ExternalFence | und
   return present.filter(name => !syncedFenceAcls(desired, topic).includes(name))
 }
 
-/** A fence has DENY WRITE or ALLOW ALL for every principal, or DENY WRITE for those that it names. */
+/** A fence has DENY WRITE or ALLOW ALL for every principal, or entries for those that it names. */
 function isOfFence(acl: AclBinding, fenceOf: FenceOf): boolean {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl
   if (resourceType !== TOPIC || patternType !== LITERAL || host !== '*') return false
-  if (operation !== (permissionType === DENY ? WRITE : ALL)) return false
   const denied = fenceOf(resourceName)
+  // An ALLOW for a named principal is ALLOW ALL. Its other entries on the topic may be synced ones.
+  const mayBeAllow = permissionType !== DENY && (principal === 'User:*' || operation === ALL)
+  if (mayBeAllow && denied?.includes(fenceAllowOf(principal))) return true
+  if (operation !== (permissionType === DENY ? WRITE : ALL)) return false
   return denied !== undefined && (principal === 'User:*' || (permissionType === DENY && denied.includes(principal)))
 }
