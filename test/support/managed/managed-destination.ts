@@ -82,6 +82,7 @@ async function start(
         'listener.security.protocol.map': `${security['listener.security.protocol.map']},CLIENT:SASL_PLAINTEXT`,
         'listener.name.client.plain.sasl.jaas.config': security['listener.name.plaintext.plain.sasl.jaas.config'] ?? '',
         'allow.everyone.if.no.acl.found': String(service.allowsEveryone ?? false),
+        ...service.defaults,
         ...rules.policies,
         ...rules.authorizer,
         ...tier?.properties,

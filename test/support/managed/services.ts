@@ -24,6 +24,8 @@ export interface Service {
   readonly rules: Rules
   /** `allow.everyone.if.no.acl.found` */
   readonly allowsEveryone?: boolean
+  /** Broker properties in which the service differs from Kafka. */
+  readonly defaults?: Readonly<Record<string, string>>
   /** A produced zstd batch gets UNSUPPORTED_COMPRESSION_TYPE. */
   readonly refusesZstd?: boolean
   /** The keys of the APIs that ApiVersions omits. Such a request closes the connection. */
@@ -49,6 +51,7 @@ export const SERVICES = {
   'MSK Provisioned': { allowsEveryone: true, rules: {} },
   'MSK Express': {
     allowsEveryone: true,
+    defaults: { 'log.message.timestamp.before.max.ms': String(DAY_MS) },
     rules: {
       editable: [...ALWAYS_EDITABLE, ...COMPACTION_TIMES, ...TIMESTAMP_LIMITS, 'compression.type'],
       min: { 'max.compaction.lag.ms': 7 * DAY_MS },
@@ -78,6 +81,7 @@ export const SERVICES = {
       transitions: [{ config: 'cleanup.policy', from: 'delete', to: 'compact,delete' }],
     },
   },
+  // Google documents only the topic config. Refusing the batches too is the strictest reading.
   Google: { refusesZstd: true, rules: { forbiddenValues: { 'compression.type': ['zstd'] } } },
 } as const satisfies Readonly<Record<string, Service>>
 
