@@ -33,9 +33,10 @@ const { values, positionals } = parseArgs({
   },
 })
 
-const sizeOf = (partitions: number, compression: 'none' | 'lz4', megabytes: number) => ({
+const sizeOf = (partitions: number, compression: 'none' | 'lz4' | 'zstd', megabytes: number) => ({
   partitions,
   compression,
+  values: 'json' as const,
   recordsPerBatch: Number(values.batch),
   bytes: Number(values.megabytes ?? megabytes) * 1e6,
 })
@@ -48,6 +49,8 @@ const CASES: Readonly<Record<string, (site: Site) => Promise<Result[]>>> = {
   'plain-8': site => backlog(site, 8, 'none', 1000),
   'lz4-1': site => backlog(site, 1, 'lz4', 400),
   'lz4-8': site => backlog(site, 8, 'lz4', 400),
+  'zstd-1': site => backlog(site, 1, 'zstd', 400),
+  'zstd-8': site => backlog(site, 8, 'zstd', 400),
   'rtt-100': site => overLine(site, sizeOf(1, 'none', 1200), line),
   transactions: site => transactions(site, Number(values.seconds)),
   'start-offset': site => startOffset(site, Number(values['start-offset'])),

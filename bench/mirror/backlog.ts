@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import type { Compression } from '../../src/protocol/batches/batch-header.ts'
 import { buildBatch } from '../../src/protocol/batches/build-batch.ts'
 import type { Assignment, ClusterClient } from './cluster-client.ts'
+import { jsonEvent } from './json-event.ts'
 
 export const RECORD_BYTES = 1000
 
@@ -14,7 +15,7 @@ export interface Backlog {
   readonly topic: string
   readonly partitions: number
   readonly recordsPerBatch: number
-  /** Of one batch, header included. */
+  /** Of the average batch, header included. */
   readonly batchBytes: number
   readonly batches: number
 }
@@ -25,6 +26,8 @@ export const backlogRecords = (backlog: Backlog): number => backlog.batches * ba
 /** Batches of one request; a request holds at most one for each partition. */
 const REQUEST_BATCHES_MAX = 64
 const REQUESTS_IN_FLIGHT_MAX = 8
+/** A copier that recompresses would find repeats within a shorter cycle, and send much less than it read. */
+const DISTINCT_BYTES = 4_000_000
 
 export interface BacklogSize {
   readonly partitions: number
@@ -32,19 +35,27 @@ export interface BacklogSize {
   readonly bytes: number
   readonly assignment?: Assignment
   readonly compression?: Compression
+  /** The size of each value. Default: 1,000. */
+  readonly recordBytes?: number
+  /** Default: random bytes. */
+  readonly values?: 'json'
 }
 
 /** Creates the topic and fills its partitions evenly with about `bytes`. */
 export async function fillTopic(source: ClusterClient, topic: string, size: BacklogSize): Promise<Backlog> {
   const { partitions, recordsPerBatch } = size
-  const records = batchOf(size)
-  const rounds = Math.ceil(size.bytes / records.length / partitions)
+  const distinct = size.compression && size.compression !== 'none' ? DISTINCT_BYTES : 1
+  const length = Math.ceil(distinct / recordsPerBatch / (size.recordBytes ?? RECORD_BYTES))
+  const cycle = Array.from({ length }, () => batchOf(size))
+  const batchBytes = cycle.reduce((sum, batch) => sum + batch.length, 0) / length
+  const rounds = Math.ceil(size.bytes / batchBytes / partitions)
   await source.createTopic(topic, partitions, size.assignment)
   const requests: number[][] = []
   for (let first = 0; first < partitions; first += REQUEST_BATCHES_MAX)
     requests.push(Array.from({ length: Math.min(REQUEST_BATCHES_MAX, partitions - first) }, (_, i) => first + i))
   const inFlight = new Set<Promise<void>>()
   for (let round = 0; round < rounds; round++) {
+    const records = cycle[round % length] as Buffer
     for (const targets of requests) {
       const sent = source.produce(
         topic,
@@ -56,17 +67,20 @@ export async function fillTopic(source: ClusterClient, topic: string, size: Back
     }
   }
   await Promise.all(inFlight)
-  return { topic, partitions, recordsPerBatch, batchBytes: records.length, batches: rounds * partitions }
+  return { topic, partitions, recordsPerBatch, batchBytes, batches: rounds * partitions }
 }
 
-/** Values are random. With compression they are half zeros, so that they shrink by half. */
-function batchOf({ recordsPerBatch, compression = 'none' }: BacklogSize): Buffer {
+/** With compression, random values are half zeros, so that they shrink by half. */
+function batchOf({ recordsPerBatch, compression = 'none', recordBytes = RECORD_BYTES, values }: BacklogSize): Buffer {
   const timestamp = BigInt(Date.now())
   const records = Array.from({ length: recordsPerBatch }, (_, offsetDelta) => ({
     offsetDelta,
     timestamp,
     key: null,
-    value: randomBytes(RECORD_BYTES).fill(0, compression === 'none' ? RECORD_BYTES : RECORD_BYTES / 2),
+    value:
+      values === 'json'
+        ? jsonEvent(recordBytes)
+        : randomBytes(recordBytes).fill(0, compression === 'none' ? recordBytes : recordBytes / 2),
   }))
   return buildBatch({ records, compression })
 }
