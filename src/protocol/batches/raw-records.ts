@@ -44,17 +44,12 @@ const invalid = ({ baseOffset, lastOffset }: BatchHeader, what: string): BatchEr
  * Builds a CreateTime batch with these records at consecutive offsets from 0. The caller adds the producer and then the
  * CRC, which is 0 until then.
  */
-export function buildRawBatch(
-  records: readonly RawRecord[],
-  compression: Compression,
-  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
-): Buffer {
+export function buildRawBatch(records: readonly RawRecord[], compression: Compression): Buffer {
   const baseTimestamp = records[0]?.timestamp ?? -1n
   let maxTimestamp = baseTimestamp
   let bytesMax = HEADER_BYTES
   for (const { content } of records) bytesMax += RECORD_OVERHEAD_BYTES_MAX + content.length
-  // The caller holds that memory until its write ends, and compressed records can expand a hundredfold.
-  const plain = compression === 'none' ? allocate(bytesMax) : Buffer.allocUnsafe(bytesMax)
+  const plain = Buffer.allocUnsafe(bytesMax)
   let position = HEADER_BYTES
   let offsetDelta = 0
   for (const { timestamp, content } of records) {

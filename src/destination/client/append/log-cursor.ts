@@ -49,6 +49,8 @@ export interface LogCursorOptions {
   readonly logger: Logger
 }
 
+type Batches = Iterable<BatchWrite> | AsyncIterable<BatchWrite>
+
 interface ProduceOptions {
   readonly traffic: Traffic
   readonly signal: AbortSignal | undefined
@@ -229,7 +231,7 @@ export class LogCursor {
   }
 
   /** Appends batches of consecutive offsets, beginning at the position. No request is in flight when it settles. */
-  async produce(batches: Iterable<BatchWrite>, options: ProduceOptions): Promise<void> {
+  async produce(batches: Batches, options: ProduceOptions): Promise<void> {
     const errors = await this.#tracked(this.#sendBatches(batches, await this.register(), options))
     if (errors.length === 0) return
     this.forgetPosition()
@@ -238,7 +240,7 @@ export class LogCursor {
   }
 
   /** Stops at the first error, and resolves to all errors. */
-  async #sendBatches(batches: Iterable<BatchWrite>, producerId: bigint, options: ProduceOptions): Promise<unknown[]> {
+  async #sendBatches(batches: Batches, producerId: bigint, options: ProduceOptions): Promise<unknown[]> {
     const { traffic, signal } = options
     const target = this.#located()
     const inFlight: Promise<void>[] = []
@@ -248,7 +250,7 @@ export class LogCursor {
     let isLost = false
     let isGuarded = this.#isGuarded()
     try {
-      for (const batch of batches) {
+      for await (const batch of batches) {
         // Without producer state the leader accepts any sequence, so a batch would take the place of a refused one.
         while (inFlight.length >= (isGuarded ? BATCHES_IN_FLIGHT_MAX : 1)) await inFlight.shift()
         if (errors.length > 0) break

@@ -2,6 +2,7 @@
 import { type Clock, repeat } from '../../../core/clock.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { BatchMerger } from './batch-merger.ts'
 import { BrokerPace } from './broker-pace.ts'
 import { LeaderLog, ReplicatedLog } from './leader-log.ts'
 import { LogCursor } from './log-cursor.ts'
@@ -11,7 +12,6 @@ import { StartFill } from './start-fill.ts'
 import { StoredFacts } from './stored-facts.ts'
 import { failingSearch, mayHideRecords } from './time-search.ts'
 import { visibleFillers } from './visible-fillers.ts'
-import { WritePlanner } from './write-planner.ts'
 import { WriteRequests } from './write-requests.ts'
 import type {
   ClientAppender,
@@ -52,7 +52,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     requests,
     requestTimeoutMs: client.options.settings.requestTimeoutMs,
     producerIdExpirationMs: options.producerIdExpirationMs ?? PRODUCER_ID_EXPIRATION_MS,
-    planner: new WritePlanner(clock),
+    merger: new BatchMerger(clock),
     producerIds: new ProducerIds(client.pool),
     markerPace: new BrokerPace(clock, options.markersPerSecond ?? MARKERS_PER_SECOND),
     startFill: new StartFill(new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),

@@ -1,12 +1,17 @@
 /** The MirrorLog of client mode: turns the engine's calls into batches, fillers and markers at the cursor. */
+import { hasErrorCode } from '../../../client/broker-error.ts'
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import type { Logger } from '../../../core/logger.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState } from '../../../link/ports/index.ts'
 import { BatchError } from '../../../protocol/batches/batch-error.ts'
+import { ErrorCode } from '../../../protocol/errors.ts'
 import { tombstoneFillers } from '../records/fillers.ts'
-import type { BatchWrite, GapWrite, PlannedWrite } from '../records/plan-writes.ts'
+import type { Fillers } from '../records/merge-writes.ts'
+import { type BatchWrite, type GapWrite, type PlannedWrite, planWrites } from '../records/plan-writes.ts'
+import type { BatchMerger } from './batch-merger.ts'
 import { EmptyTransactions, type EmptyTransactionsOptions } from './empty-transactions.ts'
 import { GapMarkers, type GapMarkersOptions } from './gap-markers.ts'
 import { KeylessRecords } from './keyless-records.ts'
@@ -15,7 +20,6 @@ import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
 import { searchableStart } from './time-search.ts'
 import { damageOf, isFatal, isRefused, LogDamaged, WriteRefused } from './write-failures.ts'
-import type { WritePlanner } from './write-planner.ts'
 import { MARKERS_MAX } from './write-requests.ts'
 import type {
   FillPolicy,
@@ -32,7 +36,8 @@ export interface PartitionWriterOptions extends GapMarkersOptions, EmptyTransact
   readonly topics: WriterTopics
   readonly fillPolicy: (topicId: Uuid) => FillPolicy
   readonly startFill: StartFill
-  readonly planner: WritePlanner
+  readonly merger: BatchMerger
+  readonly logger: Logger
 }
 
 const POLICY_CHANGE_MS = 30_000
@@ -42,6 +47,7 @@ const BATCH_BYTES_DEFAULT = 1_048_588
 const SMALL_BATCHES_MIN = 32
 /** How long a marker that holds the log start offset back is not checked again. */
 const HELD_BACK_MS = 30_000
+const GZIP_FALLBACK = "the destination refuses the source's compression type, so batches are recompressed with gzip"
 
 type Signal = AbortSignal | undefined
 
@@ -54,6 +60,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   readonly #queue = new SerialQueue()
   #supervisor: LogSupervisor | undefined
   #fillingTo: number | undefined
+  /** Set once the destination has refused another codec. Every Kafka client reads gzip. */
+  #codec: 'gzip' | undefined
   /** The log end at the last poll. */
   #polledEnd = -1
   #refusedSinceMs: number | undefined
@@ -110,7 +118,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       // The source's log start offset can move on during the fill.
       await this.#cursor.facts.save('acceptsFillers', true)
       await this.#options.startFill.begin(this.#cursor, offset)
-      await this.#completeStart(offset, supervisor)
+      await this.#completeStart(offset, supervisor?.signal, await supervisor?.sourceTimestampAt(offset))
     })
   }
 
@@ -175,17 +183,26 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
         await this.#prepare(supervisor)
         const { end } = this.#cursor
         if (end !== fromOffset) throw new Error(`the log ends at offset ${end}, not at ${fromOffset}`)
-        const batchBytesMax = this.#batchBytesMax()
-        await this.#options.planner.plan(batches, { fromOffset, nextOffset, batchBytesMax }, writes =>
-          this.#write(writes, supervisor).catch(error => this.#keyless.rethrow(error)),
-        )
+        const writes = planWrites(batches, { fromOffset, nextOffset, batchBytesMax: this.#batchBytesMax() })
+        await this.#write(writes, supervisor).catch(error => this.#keyless.rethrow(error))
       })
       return { kind: 'appended' }
     } catch (error) {
       const reason = messageOf(error)
+      if (this.#changesCodec(error)) return { kind: 'retry', reason: GZIP_FALLBACK, retryWithinMs: 0 }
       if (isFatal(error) || error instanceof BatchError) return { kind: 'fatal', reason }
       return { kind: 'retry', reason, retryWithinMs: this.#retryWithinMs(error) }
     }
+  }
+
+  #changesCodec(error: unknown): boolean {
+    const isRefused = error instanceof WriteRefused && hasErrorCode(error.cause, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
+    if (!isRefused || this.#codec) return false
+    const { topics, logger } = this.#options
+    const { topicId, partition } = this.#cursor.log
+    logger.warn(GZIP_FALLBACK, { topic: topics.routeOf(topicId, partition)?.topic, partition })
+    this.#codec = 'gzip'
+    return true
   }
 
   /** With a backoff longer than a lease, a node whose leases are short would miss every one of them. */
@@ -262,12 +279,12 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (pending === undefined) {
       if (cursor.end > 0 || startOffset === 0) return
       await this.#options.startFill.begin(cursor, startOffset)
-      return await this.#completeStart(startOffset, { signal })
+      return await this.#completeStart(startOffset, signal)
     }
     const offset = Math.min(pending, Math.max(startOffset, cursor.end))
     // Late fillers would land above the deleted ones.
     if (offset < pending && cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
-    await this.#completeStart(offset, { signal })
+    await this.#completeStart(offset, signal)
   }
 
   /** A refusal does not end by itself, so the stop goes on with the log as it is. Resolves to what is wrong with it. */
@@ -313,7 +330,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (cursor.facts.get('finished')) throw new Error('the mirror has been stopped')
     await cursor.locate()
     const pending = cursor.facts.get('startOffset')
-    if (pending !== undefined) await this.#completeStart(pending, supervisor)
+    if (pending !== undefined)
+      await this.#completeStart(pending, supervisor?.signal, await supervisor?.sourceTimestampAt(pending))
     const fromOffset = this.#uncomparedFrom()
     if (fromOffset !== undefined && supervisor) {
       const difference = await supervisor.compareTail(fromOffset)
@@ -329,39 +347,53 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return offset < mirroredEnd ? offset : undefined
   }
 
-  /** A stop has no supervisor, because it must not need the source. */
-  async #completeStart(offset: number, caller: LogSupervisor | { readonly signal: Signal } | undefined): Promise<void> {
-    const sourceTimestamp = caller && 'sourceTimestampAt' in caller ? await caller.sourceTimestampAt(offset) : -1
-    const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), signal: caller?.signal }
+  /** A stop has no `sourceTimestamp`, because it must not need the source. */
+  async #completeStart(offset: number, signal: Signal, sourceTimestamp = -1): Promise<void> {
+    const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), signal }
     await this.#filling(offset, () => this.#options.startFill.complete(this.#cursor, fill))
   }
 
   async #write(writes: readonly PlannedWrite[], supervisor: LogSupervisor | undefined): Promise<void> {
-    const cursor = this.#cursor
-    const batchBytesMax = this.#batchBytesMax()
     if (writes[0]?.kind === 'gap') await this.#enterGap(supervisor)
-    let run: Iterable<BatchWrite>[] = []
-    const flush = async () => {
-      const traffic = run.length >= SMALL_BATCHES_MIN ? 'small-batches' : 'records'
-      const produce = () => cursor.produce(concatenated(run), { traffic, signal: supervisor?.signal })
-      if (run.length > 0) await this.#options.planner.timed(run.length, produce)
-      run = []
-    }
+    const run: (BatchWrite | Fillers)[] = []
     for (const [index, write] of writes.entries()) {
-      if (write.kind === 'gap') {
-        const tombstones = await this.#tombstones(write, writes[index + 1], writes.at(-1) ?? write)
-        if (tombstones) run.push(tombstones)
-        else await flush().then(() => this.#fillGap(write.offset + write.count, supervisor))
-      } else if (write.bytes.length <= batchBytesMax) run.push([write])
+      if (write.kind === 'batch') {
+        run.push(write)
+        continue
+      }
+      const tombstones = await this.#tombstones(write, writes[index + 1], writes.at(-1) ?? write)
+      if (tombstones) run.push({ kind: 'fillers', batches: tombstones })
       else {
-        await flush()
-        throw new WriteRefused(
-          `the record at offset ${write.baseOffset} needs a batch of ${write.bytes.length} bytes, but the mirror ` +
-            `topic's max.message.bytes is ${batchBytesMax}. Raise it with kafka-configs, and resume the mirror`,
-        )
+        await this.#produce(run.splice(0), supervisor?.signal)
+        await this.#fillGap(write.offset + write.count, supervisor)
       }
     }
-    await flush()
+    await this.#produce(run, supervisor?.signal)
+  }
+
+  /** Appends every record up to the first one that is too large for the topic. */
+  async #produce(run: readonly (BatchWrite | Fillers)[], signal: Signal): Promise<void> {
+    if (run.length === 0) return
+    const batchBytesMax = this.#batchBytesMax()
+    let tooLarge: BatchWrite | undefined
+    async function* fitting(batches: AsyncIterable<BatchWrite>): AsyncGenerator<BatchWrite> {
+      for await (const batch of batches) {
+        if (batch.bytes.length > batchBytesMax) {
+          tooLarge = batch
+          return
+        }
+        yield batch
+      }
+    }
+    await this.#options.merger.send(run, { batchBytesMax, codec: this.#codec }, async (batches, count) => {
+      const traffic = count >= SMALL_BATCHES_MIN ? 'small-batches' : 'records'
+      await this.#cursor.produce(fitting(batches), { traffic, signal })
+      if (!tooLarge) return
+      throw new WriteRefused(
+        `the record at offset ${tooLarge.baseOffset} needs a batch of ${tooLarge.bytes.length} bytes, but the mirror ` +
+          `topic's max.message.bytes is ${batchBytesMax}. Raise it with kafka-configs, and resume the mirror`,
+      )
+    })
   }
 
   /** An earlier attempt may have begun to fill the gap at the log end, and with another kind of filler. */
@@ -428,8 +460,4 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   #batchBytesMax(): number {
     return Number(this.#options.topics.config(this.#cursor.log.topicId, 'max.message.bytes') ?? BATCH_BYTES_DEFAULT)
   }
-}
-
-function* concatenated<T>(parts: readonly Iterable<T>[]): Generator<T> {
-  for (const part of parts) yield* part
 }

@@ -11,6 +11,7 @@ import { fetchCommitted, randomLog } from '../../../protocol/batches/fakes/rando
 import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
 import { computeCrc, verifyBatch } from '../../../protocol/batches/verify-batch.ts'
 import { FILLER_RECORDS_MAX, fillerBatch, tombstoneFillers, withTimestamp } from './fillers.ts'
+import { groupWrites, type MergeOptions, mergeWrites } from './merge-writes.ts'
 import { type BatchWrite, type PlannedWrite, planWrites } from './plan-writes.ts'
 import { stampBatch } from './stamp-batch.ts'
 
@@ -28,8 +29,28 @@ function produce({ bytes, baseOffset, count, maxTimestamp }: BatchWrite): Decode
   return records.map(record => ({ ...record, offset: baseOffset + record.offset }))
 }
 
-test('any log, fetched in any pieces from any offset, ends with the committed records at their offsets', () => {
-  for (let seed = 1; seed <= 40; seed++) {
+/** Merges the batches between the gaps. Memory that is given back is overwritten, as its next user would do. */
+async function merged(writes: readonly PlannedWrite[], options: MergeOptions): Promise<PlannedWrite[]> {
+  const memory = { take: Buffer.allocUnsafe, give: (buffer: Buffer) => void buffer.fill(0) }
+  const result: PlannedWrite[] = []
+  const run: BatchWrite[] = []
+  for (const write of [...writes, undefined]) {
+    if (write?.kind === 'batch') {
+      run.push(write)
+      continue
+    }
+    for (const step of groupWrites(run.splice(0), { ...options, batchMs: 0 }))
+      if (step.kind === 'merge') result.push(...(await mergeWrites(step.writes, options, memory)))
+      else if (step.kind === 'batch') result.push(step)
+    if (write) result.push(write)
+  }
+  return result
+}
+
+const codecOf = ({ bytes }: BatchWrite) => compressionOf(readBatchHeader(bytes, 0))
+
+test('any log, fetched in any pieces from any offset, ends with the committed records at their offsets', async () => {
+  for (let seed = 1; seed <= 90; seed++) {
     const random = seededRandom(seed)
     const below = (bound: number): number => Math.floor(random() * bound)
     const log = randomLog(random, { batches: 25, isCompacted: seed % 2 === 0 })
@@ -39,7 +60,8 @@ test('any log, fetched in any pieces from any offset, ends with the committed re
       const { records, abortedTransactions } = fetchCommitted(log, { offset: end, maxBytes: below(4000) })
       const batches = committedBatches(records, abortedBatchesOf(records, abortedTransactions), end)
       const batchBytesMax = [150, 400, 1_000_000][below(3)] ?? 0
-      const writes = planWrites(batches, { fromOffset: end, batchBytesMax })
+      const codec = seed % 3 === 0 ? 'gzip' : undefined
+      const writes = await merged(planWrites(batches, { fromOffset: end, batchBytesMax }), { batchBytesMax, codec })
       // A failure leaves the log after any write.
       for (const [index, write] of writes.slice(0, 1 + below(2 * writes.length)).entries()) {
         equal(write.kind === 'gap' ? write.offset : write.baseOffset, end, `seed ${seed}`)
@@ -47,6 +69,7 @@ test('any log, fetched in any pieces from any offset, ends with the committed re
         if (write.kind === 'gap') ok(write.count > 0 && writes[index - 1]?.kind !== 'gap', `seed ${seed}`)
         else {
           ok(write.bytes.length <= batchBytesMax || write.count === 1, `seed ${seed}`)
+          ok(!codec || [codec, 'none'].includes(codecOf(write)), `seed ${seed}`)
           copied.push(...produce(write))
         }
       }
@@ -79,10 +102,30 @@ test('batches that need no change are not decompressed', () => {
   deepEqual(planned, batches)
 })
 
-test('small neighbours are merged and keep their codec, but not across a gap', () => {
-  const small = [0, 1, 2].map(offset => batchAt(offset, [10], { compression: 'snappy' }))
-  equal(compressionOf(readBatchHeader(onlyBatch(plan(small)).bytes, 0)), 'snappy')
-  equal(shapeOf(plan([...small, batchAt(5, [10])], { nextOffset: 9 })), 'batch 3,gap 2,batch 1,gap 3')
+const limit = { batchBytesMax: 1_000_000 }
+
+test('small neighbours are merged and keep their codec, but not across a gap', async () => {
+  for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
+    const records = [{ timestamp: 5n, key: null, value: Buffer.alloc(500) }]
+    const small = [0, 1, 2].map(baseOffset => buildBatch({ baseOffset, records, compression }))
+    equal(codecOf(onlyBatch(await merged(plan(small), limit))), compression)
+    const writes = await merged(plan([...small, batchAt(5, [10])], { nextOffset: 9 }), limit)
+    equal(shapeOf(writes), 'batch 3,gap 2,batch 1,gap 3')
+  }
+})
+
+test('a batch that cannot be decompressed is passed on, and its neighbours are still merged', async () => {
+  const batches = [0, 1, 2, 3].map(offset => batchAt(offset, [10], { compression: 'zstd' }))
+  batches[3]?.fill(0, HEADER_BYTES)
+  equal(shapeOf(await merged(plan(batches), limit)), 'batch 2,batch 1,batch 1')
+})
+
+test('records that expand a thousandfold are merged into batches of bounded size', async () => {
+  const records = [{ timestamp: 5n, key: null, value: Buffer.alloc(400_000) }]
+  const batches = Array.from({ length: 40 }, (_, baseOffset) => buildBatch({ baseOffset, records, compression: 'zstd' }))
+  const writes = (await merged(plan(batches), limit)).filter(write => write.kind === 'batch')
+  deepEqual(new Set(writes.map(({ count }) => count)), new Set([2]))
+  deepEqual(writes.flatMap(produce).map(({ offset }) => offset), [...batches.keys()])
 })
 
 test('a record that cannot fit gets a batch of its own', () => {

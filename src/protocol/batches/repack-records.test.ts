@@ -2,10 +2,10 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
-import { batchesIn } from './batch-iteration.ts'
+import { batchesIn, recordBytesOf } from './batch-iteration.ts'
 import { at, HEADER_BYTES } from './batch-layout.ts'
 import { buildBatch } from './build-batch.ts'
-import { mergePlainBatches } from './merge-plain-batches.ts'
+import { repackRecords } from './repack-records.ts'
 import { buildRawBatch, rawRecordsIn } from './raw-records.ts'
 
 const batchOf = (timestamps: readonly number[], valueBytes = 3): Buffer =>
@@ -15,7 +15,9 @@ const batchOf = (timestamps: readonly number[], valueBytes = 3): Buffer =>
 
 function merged(...batches: Buffer[]): Buffer | undefined {
   const source = Buffer.concat(batches)
-  return mergePlainBatches(source, [...batchesIn(source)])
+  const headers = [...batchesIn(source)]
+  const sections = headers.map(header => recordBytesOf(source, header))
+  return repackRecords(headers, sections, { batchBytesMax: 1_000_000, allocate: Buffer.allocUnsafe })?.[0]
 }
 
 test('the merged batch has the same bytes as one that is built from the decoded records', () => {
@@ -32,10 +34,15 @@ test('the merged batch has the same bytes as one that is built from the decoded 
   }
 })
 
-test('timestamps that are far apart are left to the decoder', () => {
-  equal(merged(batchOf([1.7e12]), batchOf([-1])), undefined)
-  equal(merged(batchOf([0]), batchOf([0, 2 ** 27])), undefined)
-  ok(merged(batchOf([-1]), batchOf([-1])))
+test('timestamps may be missing or decades apart, and only millennia are left to the decoder', () => {
+  for (const [first, second] of [[[1.7e12], [-1]], [[0], [0, 2 ** 27]], [[-1], [-1]]] as const) {
+    const batch = merged(batchOf(first), batchOf(second))
+    ok(batch)
+    const records = [...batchesIn(batch)].flatMap(header => [...rawRecordsIn(batch, header)])
+    deepEqual(records.map(({ timestamp }) => Number(timestamp)), [...first, ...second])
+  }
+  equal(merged(batchOf([0]), batchOf([2 ** 50])), undefined)
+  equal(merged(batchOf([0]), batchOf([0, 2 ** 50])), undefined)
 })
 
 test('invalid records are left to the decoder', () => {

@@ -1,0 +1,136 @@
+/**
+ * Merges the small batches of all partitions of a node while they are sent. A broker starts a connection's next request
+ * only when the last one is replicated. So the merger measures what a batch costs in waiting, and also merges larger
+ * batches while that is more than re-encoding them.
+ */
+import { ByteBudget } from '../../../core/byte-budget.ts'
+import type { Clock } from '../../../core/clock.ts'
+import { FrameBuffers, POOLED_BYTES_MIN } from '../../../network/frame-buffers.ts'
+import {
+  BACKLOG_BATCHES_MIN,
+  type Fillers,
+  groupWrites,
+  type Merge,
+  type MergeMemory,
+  type MergeOptions,
+  mergeWrites,
+} from '../records/merge-writes.ts'
+import type { BatchWrite } from '../records/plan-writes.ts'
+
+const IDLE_BUFFER_BYTES_MAX = 32 * 1024 * 1024
+/** Bounds the decompressed records in memory. zlib then leaves one of libuv's four threads to DNS and SCRAM. */
+const MERGES_MAX = 3
+/** The merges of one partition that run ahead of its requests. */
+const MERGES_AHEAD = 2
+/** A sample has both, so that a single stall does not decide it. */
+const SAMPLE_MS = 500
+const SAMPLE_BATCHES = 400
+/** At a faster destination, only CPU time decides what is merged. */
+const SLOW_BATCH_MS = 1
+/** Merged batches say nothing about small ones, so the merger tries those again after this time. */
+const SAMPLE_AGE_MS_MAX = 30_000
+
+export class BatchMerger {
+  readonly #clock: Clock
+  /** Fresh memory would cost more than the merging. */
+  readonly #buffers: FrameBuffers
+  readonly #merges = new ByteBudget(MERGES_MAX)
+  #runs = 0
+  #countedToMs = 0
+  /** The time in which any run was in flight, and the batches of those runs. Concurrent partitions share the time. */
+  #sample = { busyMs: 0, runs: 0, batches: 0 }
+  #measured = { batchMs: 0, atMs: 0 }
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#buffers = new FrameBuffers({ idleBytesMax: IDLE_BUFFER_BYTES_MAX, clock })
+  }
+
+  /**
+   * Passes a run of consecutive writes to `produce`, with an estimate of the number of batches. Their bytes are valid
+   * until it resolves.
+   */
+  async send(
+    run: readonly (BatchWrite | Fillers)[],
+    options: MergeOptions,
+    produce: (batches: AsyncIterable<BatchWrite>, count: number) => Promise<void>,
+  ): Promise<void> {
+    const taken = new Set<ArrayBufferLike>()
+    const memory: MergeMemory = {
+      take: bytes => {
+        if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafe(bytes)
+        const buffer = this.#buffers.take(bytes)
+        taken.add(buffer.buffer)
+        return buffer
+      },
+      give: buffer => {
+        if (taken.delete(buffer.buffer)) this.#buffers.give(buffer)
+      },
+    }
+    const { batchMs, atMs } = this.#measured
+    const isSlow = batchMs >= SLOW_BATCH_MS && this.#clock.monotonicMs() - atMs < SAMPLE_AGE_MS_MAX
+    const steps = groupWrites(run, { ...options, batchMs: isSlow ? batchMs : 0 })
+    const merge = async ({ writes }: Merge): Promise<BatchWrite[]> => {
+      const release = await this.#merges.acquire(1)
+      return await mergeWrites(writes, options, memory).finally(() => release())
+    }
+    const send = () => produce(batchesOf(steps, merge), steps.length)
+    const isMostlyUnmerged = 2 * steps.length > run.length
+    await (isMostlyUnmerged && steps.length >= BACKLOG_BATCHES_MIN ? this.#timed(steps.length, send) : send())
+    // After an error the memory is not reused, because a socket could still be reading it.
+    for (const buffer of taken) this.#buffers.give(Buffer.from(buffer))
+  }
+
+  async #timed(batches: number, produce: () => Promise<void>): Promise<void> {
+    this.#count(1)
+    try {
+      await produce()
+    } catch (error) {
+      this.#count(-1)
+      // A timeout is not the cost of a batch.
+      this.#sample = { busyMs: 0, runs: 0, batches: 0 }
+      throw error
+    }
+    this.#count(-1)
+    this.#sample.batches += batches
+    this.#sample.runs++
+    if (this.#sample.busyMs < SAMPLE_MS || this.#sample.batches < SAMPLE_BATCHES) return
+    // The batches of the runs in flight are not counted yet, so a sample waits until they are the smaller part.
+    if (this.#sample.runs < 2 * this.#runs) return
+    this.#measured = { batchMs: this.#sample.busyMs / this.#sample.batches, atMs: this.#countedToMs }
+    this.#sample = { busyMs: 0, runs: 0, batches: 0 }
+  }
+
+  #count(change: 1 | -1): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.#runs > 0) this.#sample.busyMs += nowMs - this.#countedToMs
+    this.#countedToMs = nowMs
+    this.#runs += change
+  }
+}
+
+async function* batchesOf(
+  steps: readonly (BatchWrite | Fillers | Merge)[],
+  merge: (step: Merge) => Promise<BatchWrite[]>,
+): AsyncGenerator<BatchWrite> {
+  const waiting = steps.filter(step => step.kind === 'merge').values()
+  const started: Promise<BatchWrite[]>[] = []
+  const startNext = () => {
+    const step = waiting.next().value
+    if (!step) return
+    const merged = merge(step)
+    // After an error, nothing reads the merges that ran ahead.
+    merged.catch(() => {})
+    started.push(merged)
+  }
+  for (let count = 0; count < MERGES_AHEAD; count++) startNext()
+  for (const step of steps) {
+    if (step.kind === 'batch') yield step
+    else if (step.kind === 'fillers') yield* step.batches
+    else {
+      const merged = (await started.shift()) ?? []
+      startNext()
+      yield* merged
+    }
+  }
+}

@@ -1,0 +1,205 @@
+/** Joins small batches into large ones, because a Produce request takes only one batch per partition. */
+import {
+  type BatchHeader,
+  type Compression,
+  compressionNames,
+  compressionOf,
+  readBatchHeader,
+} from '../../../protocol/batches/batch-header.ts'
+import { recordBytesOf } from '../../../protocol/batches/batch-iteration.ts'
+import {
+  at,
+  attributesAt,
+  HEADER_BYTES,
+  LOG_OVERHEAD_BYTES,
+  maxTimestampAt,
+  recordCountAt,
+} from '../../../protocol/batches/batch-layout.ts'
+import { bulkCodecs, type Codec } from '../../../protocol/batches/compression/bulk-codecs.ts'
+import { repackedBytesMax, repackRecords } from '../../../protocol/batches/repack-records.ts'
+import { type BatchWrite, planWrites } from './plan-writes.ts'
+
+/** Batches that are built as they are read, and never merged. */
+export interface Fillers {
+  readonly kind: 'fillers'
+  readonly batches: Iterable<BatchWrite>
+}
+
+/** Neighbours for `mergeWrites`. It may be a single batch whose codec must change. */
+export interface Merge {
+  readonly kind: 'merge'
+  readonly writes: readonly BatchWrite[]
+}
+
+export interface MergeOptions {
+  readonly batchBytesMax: number
+  /** Replaces every other codec. */
+  readonly codec?: Codec | undefined
+}
+
+export interface MergeMemory {
+  take(bytes: number): Buffer
+  /** Takes back memory that no write refers to. */
+  give(buffer: Buffer): void
+}
+
+/**
+ * Before compression. Larger batches would save little, and these fit Kafka's default `max.message.bytes` and
+ * smallest `segment.bytes` even if the log cleaner or a broker compresses them differently.
+ */
+const MERGED_BYTES_MAX = 1_000_000
+/** What a merge may decompress. */
+const PLAIN_BYTES_MAX = 8 * MERGED_BYTES_MAX
+/** The compression ratio that is assumed when batches are grouped. */
+const EXPANSION = 4
+
+/** A shorter run of batches does not come from a backlog. */
+export const BACKLOG_BATCHES_MIN = 8
+/** Below these sizes, merging a batch costs less CPU time than its request costs the node and the broker. */
+const SMALL_BYTES: Readonly<Record<Compression, number>> = {
+  none: 64 * 1024,
+  lz4: 20 * 1024,
+  snappy: 20 * 1024,
+  zstd: 10 * 1024,
+  gzip: 4 * 1024,
+}
+/** Without a backlog, larger compressed batches stay as their producer wrote them. */
+const TINY_BYTES = 2 * 1024
+/** The fetched bytes that are merged in a millisecond of CPU time, which includes decompressing and compressing. */
+const MERGED_BYTES_PER_MS: Readonly<Record<Compression, number>> = {
+  none: 1_000_000,
+  lz4: 50_000,
+  snappy: 50_000,
+  zstd: 25_000,
+  gzip: 12_000,
+}
+
+const codecOf = ({ bytes }: BatchWrite): Compression => compressionOf({ attributes: attributesAt(bytes, 0) })
+
+const needsOtherCodec = (write: BatchWrite, { codec }: MergeOptions): boolean =>
+  codec !== undefined && codecOf(write) !== 'none' && codecOf(write) !== codec
+
+/**
+ * Groups a run of consecutive writes, without reading their records. `batchMs` is the time that each further batch
+ * waits for the destination, which pays for merging larger ones.
+ */
+export function groupWrites(
+  run: readonly (BatchWrite | Fillers)[],
+  options: MergeOptions & { readonly batchMs: number },
+): (BatchWrite | Fillers | Merge)[] {
+  const { batchBytesMax, batchMs } = options
+  const isSmall = (write: BatchWrite): boolean => {
+    const codec = codecOf(write)
+    const smallBytes = codec === 'none' || run.length >= BACKLOG_BATCHES_MIN ? SMALL_BYTES[codec] : TINY_BYTES
+    // Merging must save at least half of the time.
+    const worthBytes = (batchMs * MERGED_BYTES_PER_MS[codec]) / 2
+    return write.bytes.length < Math.min(Math.max(smallBytes, worthBytes), batchBytesMax / 2)
+  }
+  const steps: (BatchWrite | Fillers | Merge)[] = []
+  let writes: BatchWrite[] = []
+  let groupBytes = 0
+  const close = () => {
+    if (writes.length > 1 || writes.some(write => needsOtherCodec(write, options)))
+      steps.push({ kind: 'merge', writes })
+    else steps.push(...writes)
+    writes = []
+    groupBytes = 0
+  }
+  for (const write of run) {
+    if (write.kind === 'fillers' || !(isSmall(write) || needsOtherCodec(write, options))) {
+      close()
+      steps.push(write)
+      continue
+    }
+    const { length } = write.bytes
+    const bytes = codecOf(write) === 'none' ? repackedBytesMax(length, write.count) : EXPANSION * length
+    if (groupBytes + bytes > Math.min(MERGED_BYTES_MAX, batchBytesMax)) close()
+    writes.push(write)
+    groupBytes += bytes
+  }
+  close()
+  return steps
+}
+
+/**
+ * Resolves to batches with the same records at the same offsets. They have the codec of the first compressed write, so
+ * consumers need no codec that the source does not use. A write that cannot be merged stays as it is. Rejects with
+ * BatchError if its codec must change and its records cannot be decoded.
+ */
+export async function mergeWrites(
+  writes: readonly BatchWrite[],
+  options: MergeOptions,
+  memory: MergeMemory,
+): Promise<BatchWrite[]> {
+  const [first] = writes
+  if (!first || (writes.length === 1 && !needsOtherCodec(first, options))) return [...writes]
+  const batches = await mergedBatches(writes, options, memory)
+  if (batches) return writesFrom(first.baseOffset, batches)
+  if (writes.length === 1) return writesFrom(first.baseOffset, reencoded(first.bytes, options))
+  const half = Math.ceil(writes.length / 2)
+  const before = await mergeWrites(writes.slice(0, half), options, memory)
+  return [...before, ...(await mergeWrites(writes.slice(half), options, memory))]
+}
+
+/** Undefined if the records are invalid, or too large. */
+async function mergedBatches(
+  writes: readonly BatchWrite[],
+  options: MergeOptions,
+  memory: MergeMemory,
+): Promise<Buffer[] | undefined> {
+  const headers = writes.map(({ bytes }) => readBatchHeader(bytes, 0))
+  const sections = await plainSections(writes, headers).catch(() => undefined)
+  const batchBytesMax = Math.min(MERGED_BYTES_MAX, options.batchBytesMax)
+  const plain = sections && repackRecords(headers, sections, { batchBytesMax, allocate: bytes => memory.take(bytes) })
+  const codec = headers.map(compressionOf).find(name => name !== 'none')
+  if (!plain || !codec) return plain
+  const batches: Buffer[] = []
+  for (const batch of plain) batches.push(await compressed(batch, options.codec ?? codec, memory))
+  // A large record may fit only as its producer has compressed it.
+  return batches.every(({ length }) => length <= options.batchBytesMax) ? batches : undefined
+}
+
+async function plainSections(writes: readonly BatchWrite[], headers: readonly BatchHeader[]): Promise<Buffer[]> {
+  const runs: { readonly codec: Compression; readonly sections: Buffer[] }[] = []
+  for (const [index, header] of headers.entries()) {
+    const codec = compressionOf(header)
+    if (runs.at(-1)?.codec !== codec) runs.push({ codec, sections: [] })
+    runs.at(-1)?.sections.push(recordBytesOf((writes[index] as BatchWrite).bytes, header))
+  }
+  const plain: Buffer[] = []
+  let bytesLeft = PLAIN_BYTES_MAX
+  for (const { codec, sections } of runs)
+    for (const section of codec === 'none' ? sections : await bulkCodecs[codec].decompress(sections, bytesLeft)) {
+      plain.push(section)
+      bytesLeft -= section.length
+    }
+  return plain
+}
+
+/** A batch that the codec would enlarge stays uncompressed. */
+async function compressed(plain: Buffer, codec: Codec, memory: MergeMemory): Promise<Buffer> {
+  const parts = await bulkCodecs[codec].compress(plain.subarray(HEADER_BYTES))
+  const sizeBytes = parts.reduce((sum, { length }) => sum + length, HEADER_BYTES)
+  if (sizeBytes >= plain.length) return plain
+  const batch = memory.take(sizeBytes)
+  let end = plain.copy(batch, 0, 0, HEADER_BYTES)
+  for (const part of parts) end += part.copy(batch, end)
+  memory.give(plain)
+  batch.writeInt32BE(sizeBytes - LOG_OVERHEAD_BYTES, at.batchLength)
+  batch.writeInt16BE(compressionNames.indexOf(codec), at.attributes)
+  return batch
+}
+
+const reencoded = (batch: Buffer, options: MergeOptions): Buffer[] =>
+  planWrites(batch, { ...options, fromOffset: readBatchHeader(batch, 0).baseOffset, reencodesWith: options.codec })
+    .filter(write => write.kind === 'batch')
+    .map(({ bytes }) => bytes)
+
+function writesFrom(offset: number, batches: readonly Buffer[]): BatchWrite[] {
+  let end = offset
+  return batches.map(bytes => {
+    const count = recordCountAt(bytes, 0)
+    end += count
+    return { kind: 'batch', baseOffset: end - count, count, bytes, maxTimestamp: Number(maxTimestampAt(bytes, 0)) }
+  })
+}
