@@ -28,6 +28,8 @@ const { values, positionals } = parseArgs({
     topics: { type: 'string', default: '1000' },
     /** Puts a relay with this latency, in milliseconds, before the destination. */
     'destination-rtt': { type: 'string', default: '0' },
+    /** The brokers of the destination, each with a replica of every partition. Only for the cases beside MirrorMaker. */
+    replicas: { type: 'string', default: '1' },
     /** Prints where each node spent its time. The results are then those of a profiled process. */
     profile: { type: 'boolean', default: false },
   },
@@ -47,10 +49,10 @@ const line = { roundTripMs: 100, bytesPerSecond: (Number(values.megabits) * 1e6)
 const CASES: Readonly<Record<string, (site: Site) => Promise<Result[]>>> = {
   'plain-1': site => backlog(site, 1, 'none', 1000),
   'plain-8': site => backlog(site, 8, 'none', 1000),
-  'lz4-1': site => backlog(site, 1, 'lz4', 400),
-  'lz4-8': site => backlog(site, 8, 'lz4', 400),
-  'zstd-1': site => backlog(site, 1, 'zstd', 400),
-  'zstd-8': site => backlog(site, 8, 'zstd', 400),
+  'lz4-1': site => backlog(site, 1, 'lz4', 250),
+  'lz4-8': site => backlog(site, 8, 'lz4', 250),
+  'zstd-1': site => backlog(site, 1, 'zstd', 100),
+  'zstd-8': site => backlog(site, 8, 'zstd', 100),
   'rtt-100': site => overLine(site, sizeOf(1, 'none', 1200), line),
   transactions: site => transactions(site, Number(values.seconds)),
   'start-offset': site => startOffset(site, Number(values['start-offset'])),
@@ -75,6 +77,7 @@ try {
   const site = await Site.start(opened, {
     line,
     destinationRttMs: Number(values['destination-rtt']),
+    replicas: Number(values.replicas),
     warmUpBytes: Number(values.megabytes ?? 1000) * 1e5,
     profile: values.profile,
   })

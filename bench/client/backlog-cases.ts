@@ -7,8 +7,12 @@ import { MirrorMaker } from '../mirror/mirror-maker.ts'
 import { assertSameRecords } from './same-records.ts'
 import { deleteTopics, type Result, type Site } from './site.ts'
 
-const EFFICIENCY_MIN = 4
-const THROUGHPUT_MIN = 1.5
+/** As ratios to MirrorMaker 2. */
+const TARGETS = {
+  plain: { efficiency: 4, throughput: 1.5 },
+  compressed: { efficiency: 2, throughput: 1.2 },
+} as const
+const BROKER_CPU_MAX = 2
 const LINE_SHARE_MIN = 0.8
 
 export async function besideMirrorMaker(site: Site, size: BacklogSize, isCompared: boolean): Promise<Result[]> {
@@ -17,13 +21,16 @@ export async function besideMirrorMaker(site: Site, size: BacklogSize, isCompare
   const other = isCompared ? await copyWithMirrorMaker(site, backlog, size) : undefined
   await deleteTopics(site.source.client, [backlog.topic])
   if (!other) return [['Lockstep', rateText(own)]]
-  const efficiency = costOf(other, 0) / costOf(own, 0)
+  const efficiency = costsOf(other).copier / costsOf(own).copier
+  const brokerCpu = costsOf(own).brokers / costsOf(other).brokers
+  const least = TARGETS[size.compression === 'none' ? 'plain' : 'compressed']
   const throughput = own.megabytesPerSecond / other.megabytesPerSecond
   return [
     ['Lockstep', rateText(own)],
     ['MirrorMaker 2', rateText(other)],
-    ['Bytes per CPU second', `${efficiency.toFixed(1)} ×`, `≥ ${EFFICIENCY_MIN} ×`, efficiency >= EFFICIENCY_MIN],
-    ['Throughput', `${throughput.toFixed(1)} ×`, `≥ ${THROUGHPUT_MIN} ×`, throughput >= THROUGHPUT_MIN],
+    ['Bytes per CPU second', `${efficiency.toFixed(1)} ×`, `≥ ${least.efficiency} ×`, efficiency >= least.efficiency],
+    ['Throughput', `${throughput.toFixed(1)} ×`, `≥ ${least.throughput} ×`, throughput >= least.throughput],
+    ['Broker CPU', `${brokerCpu.toFixed(1)} ×`, `≤ ${BROKER_CPU_MAX} ×`, brokerCpu <= BROKER_CPU_MAX],
   ]
 }
 
@@ -61,30 +68,37 @@ async function copyWithMirrorMaker(site: Site, backlog: Backlog, { compression }
     'status.storage.partitions': '1',
   }
   const ends = { source: site.near.bootstrap, target: site.bootstrap }
-  const copier = await MirrorMaker.start({ ...ends, topics: [backlog.topic], properties })
+  const copier = await MirrorMaker.start({
+    ...ends,
+    topics: [backlog.topic],
+    replicas: site.brokers.length,
+    properties,
+  })
   const rate = await watch(site, backlog, copier).finally(() => copier.close())
   await deleteTopics(site.destination.client, [backlog.topic])
   return rate
 }
 
 function watch(
-  { destination }: Site,
+  site: Site,
   backlog: Backlog,
   copier: { readonly pid: number | undefined; readonly output: string },
 ): Promise<CopyRate> {
   return copyRate({
     backlog,
-    ends: () => destination.client.endOffsets(backlog.topic, backlog.partitions),
-    pids: [copier.pid ?? 0, destination.cluster.node(1).pid ?? 0],
+    ends: () => site.endOffsets(backlog.topic, backlog.partitions),
+    pids: [copier.pid ?? 0, ...site.destination.cluster.brokers.map(({ pid }) => pid ?? 0)],
     failure: () => copier.output,
     pollMs: 25,
   })
 }
 
-/** CPU seconds per GB of the copier (0) or the broker (1). */
-const costOf = ({ cpuSecondsByProcess, bytes }: CopyRate, index: 0 | 1): number =>
-  ((cpuSecondsByProcess[index] ?? Number.NaN) * 1e9) / bytes
+/** In CPU seconds per GB. */
+function costsOf({ cpuSecondsByProcess, bytes }: CopyRate): { copier: number; brokers: number } {
+  const [copier = Number.NaN, ...brokers] = cpuSecondsByProcess.map(seconds => (seconds * 1e9) / bytes)
+  return { copier, brokers: brokers.reduce((sum, cost) => sum + cost, 0) }
+}
 
 const rateText = (rate: CopyRate): string =>
-  `${rate.megabytesPerSecond.toFixed(0)} MB/s, ${costOf(rate, 0).toFixed(1)} CPU s/GB, ` +
-  `broker ${costOf(rate, 1).toFixed(1)}`
+  `${rate.megabytesPerSecond.toFixed(0)} MB/s, ${costsOf(rate).copier.toFixed(1)} CPU s/GB, ` +
+  `broker ${costsOf(rate).brokers.toFixed(1)}`

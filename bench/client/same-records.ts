@@ -15,14 +15,18 @@ export interface Copy {
 }
 
 /** Both logs have the same end, and the same records at the same offsets. The source has no aborted records there. */
-export async function assertSameRecords({ source, destination }: Site, copy: Copy): Promise<void> {
+export async function assertSameRecords(site: Site, copy: Copy): Promise<void> {
+  const { source, destination, brokers } = site
   const { topic, mirror, partitions = 1, fromOffset = 0 } = copy
   const ends = await source.client.endOffsets(topic, partitions)
-  deepStrictEqual(await destination.client.endOffsets(mirror, partitions), ends, `the log ends of ${mirror}`)
+  deepStrictEqual(await site.endOffsets(mirror, partitions), ends, `the log ends of ${mirror}`)
+  const replicas = await destination.client.replicasOf(mirror)
   for (const [partition, end] of ends.entries()) {
+    const leader = brokers[(replicas[partition]?.[0] ?? 0) - 1]
+    ok(leader && replicas[partition]?.length === brokers.length, `every broker has ${mirror}-${partition}`)
     ok(end > fromOffset, `${topic}-${partition} has records`)
     const range = { partition, fromOffset, end }
-    const copies = pagesOf(destination.client, mirror, range)
+    const copies = pagesOf(leader, mirror, range)
     let page: RawRecord[] = []
     for await (const originals of pagesOf(source.client, topic, range))
       for (const { offset, timestamp, content } of originals) {

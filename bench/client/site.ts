@@ -1,5 +1,5 @@
 /**
- * The processes of the client mode benchmark: a source, a destination of one broker, and a fresh node for each copy.
+ * The processes of the client mode benchmark: a source, a destination, and a fresh node for each copy.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,12 +7,13 @@ import { join } from 'node:path'
 import { DeleteTopicsApi } from '../../src/protocol/messages/20-delete-topics.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import type { Line } from '../../test/support/hostile/slow-line.ts'
+import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
 import { LockstepNode } from '../../test/support/lockstep-process.ts'
 import type { Opened } from '../../test/support/opened.ts'
 import { startDistantSource } from '../../test/support/scenarios/distant-source.ts'
 import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
 import { fillTopic } from '../mirror/backlog.ts'
-import type { ClusterClient } from '../mirror/cluster-client.ts'
+import { ClusterClient } from '../mirror/cluster-client.ts'
 import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { mirrorTopic, type Source } from '../mirror/lockstep-side.ts'
 import { type Stretch, topSelfTimes } from '../mirror/profile.ts'
@@ -31,6 +32,7 @@ export interface SiteOptions {
   /** The line before the source's second listener. */
   readonly line: Line
   readonly destinationRttMs: number
+  readonly replicas: number
   /** Of each codec. */
   readonly warmUpBytes: number
   readonly profile: boolean
@@ -40,12 +42,18 @@ type Cluster = Awaited<ReturnType<typeof startDistantSource>>
 
 /** The tests' brokers run without the optimizing compiler. */
 const BROKER_JVM = ['-Xms1g', '-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
-const BROKER_PROPERTIES = { 'broker.session.timeout.ms': '60000', 'log.segment.delete.delay.ms': '0' }
+const BROKER_PROPERTIES = {
+  'message.max.bytes': '1048588',
+  'broker.session.timeout.ms': '60000',
+  'log.segment.delete.delay.ms': '0',
+}
 const PROFILE_ROWS = 20
 
 export class Site {
   readonly source: Cluster
   readonly destination: Cluster
+  /** A client for each broker of the destination. */
+  readonly brokers: readonly ClusterClient[]
   /** The source on loopback. `source` itself is behind the line. */
   readonly near: Source
   /** Where nodes and MirrorMaker reach the destination. */
@@ -55,7 +63,12 @@ export class Site {
   #serial = 0
   #stretches = new Map<string, Stretch>()
 
-  private constructor(source: Cluster, destination: Cluster, options: SiteOptions & { secretKeyFile: string }) {
+  private constructor(
+    source: Cluster,
+    destination: Cluster,
+    options: SiteOptions & { secretKeyFile: string; brokers: readonly ClusterClient[] },
+  ) {
+    this.brokers = options.brokers
     this.source = source
     this.destination = destination
     this.near = { bootstrap: source.cluster.bootstrap, clusterId: source.clusterId }
@@ -65,23 +78,42 @@ export class Site {
   }
 
   static async start(opened: Opened, options: SiteOptions): Promise<Site> {
-    const start = (line: Line) =>
-      startDistantSource(opened, line, {
-        jvmArguments: BROKER_JVM,
-        properties: { ...BROKER_PROPERTIES, 'message.max.bytes': '1048588' },
-      })
+    const { replicas } = options
+    const ofBrokers = { jvmArguments: BROKER_JVM, properties: BROKER_PROPERTIES }
+    const startReplicated = async (): Promise<Cluster> => {
+      const properties = { ...BROKER_PROPERTIES, 'default.replication.factor': String(replicas) }
+      const brokers = { combined: 1, more: replicas - 1 }
+      const cluster = await opened.add(KafkaCluster.start({ ...ofBrokers, version: '4.3.1', brokers, properties }))
+      const client = await opened.add(ClusterClient.connect(cluster.node(1).address))
+      return { bootstrap: cluster.bootstrap, clusterId: cluster.clusterId, client, cluster }
+    }
     const starts = [
-      start(options.line),
-      start({ roundTripMs: options.destinationRttMs, bytesPerSecond: 1e10 }),
+      startDistantSource(opened, options.line, ofBrokers),
+      replicas > 1
+        ? startReplicated()
+        : startDistantSource(opened, { roundTripMs: options.destinationRttMs, bytesPerSecond: 1e10 }, ofBrokers),
     ] as const
     await Promise.allSettled(starts)
     const [source, destination] = await Promise.all(starts)
+    const ids = destination.cluster.brokers.map(({ id }) => id)
+    const brokers: ClusterClient[] = []
     // Otherwise the first copy would pay for compiling the broker's write path.
-    for (const compression of ['none', 'lz4'] as const) {
-      const size = { partitions: 1, recordsPerBatch: 16, bytes: options.warmUpBytes, compression }
-      await fillTopic(destination.client, `warm-up-${compression}`, size)
+    for (const { id, address } of destination.cluster.brokers) {
+      const client = await opened.add(ClusterClient.connect(address))
+      const assignment = [[id, ...ids.filter(other => other !== id)]]
+      for (const compression of ['none', 'lz4', 'zstd'] as const) {
+        const size = { partitions: 1, recordsPerBatch: 16, bytes: options.warmUpBytes, compression, assignment }
+        await fillTopic(client, `warm-up-${id}-${compression}`, size)
+      }
+      brokers.push(client)
     }
-    return new Site(source, destination, { ...options, secretKeyFile: await writeSecretKey(opened) })
+    return new Site(source, destination, { ...options, brokers, secretKeyFile: await writeSecretKey(opened) })
+  }
+
+  /** By partition, at the destination. Only a leader reports an offset. */
+  async endOffsets(topic: string, partitions: number): Promise<number[]> {
+    const ends = await Promise.all(this.brokers.map(broker => broker.endOffsets(topic, partitions)))
+    return Array.from({ length: partitions }, (_, index) => Math.max(...ends.map(ofBroker => ofBroker[index] ?? 0)))
   }
 
   /** A name that no other case or copy has. */

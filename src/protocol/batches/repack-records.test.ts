@@ -5,8 +5,8 @@ import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { batchesIn, recordBytesOf } from './batch-iteration.ts'
 import { at, HEADER_BYTES } from './batch-layout.ts'
 import { buildBatch } from './build-batch.ts'
-import { repackRecords } from './repack-records.ts'
 import { buildRawBatch, rawRecordsIn } from './raw-records.ts'
+import { repackRecords } from './repack-records.ts'
 
 const batchOf = (timestamps: readonly number[], valueBytes = 3): Buffer =>
   buildBatch({
@@ -35,11 +35,18 @@ test('the merged batch has the same bytes as one that is built from the decoded 
 })
 
 test('timestamps may be missing or decades apart, and only millennia are left to the decoder', () => {
-  for (const [first, second] of [[[1.7e12], [-1]], [[0], [0, 2 ** 27]], [[-1], [-1]]] as const) {
+  for (const [first, second] of [
+    [[1.7e12], [-1]],
+    [[0], [0, 2 ** 27]],
+    [[-1], [-1]],
+  ] as const) {
     const batch = merged(batchOf(first), batchOf(second))
     ok(batch)
     const records = [...batchesIn(batch)].flatMap(header => [...rawRecordsIn(batch, header)])
-    deepEqual(records.map(({ timestamp }) => Number(timestamp)), [...first, ...second])
+    deepEqual(
+      records.map(({ timestamp }) => Number(timestamp)),
+      [...first, ...second],
+    )
   }
   equal(merged(batchOf([0]), batchOf([2 ** 50])), undefined)
   equal(merged(batchOf([0]), batchOf([0, 2 ** 50])), undefined)

@@ -122,10 +122,15 @@ test('a batch that cannot be decompressed is passed on, and its neighbours are s
 
 test('records that expand a thousandfold are merged into batches of bounded size', async () => {
   const records = [{ timestamp: 5n, key: null, value: Buffer.alloc(400_000) }]
-  const batches = Array.from({ length: 40 }, (_, baseOffset) => buildBatch({ baseOffset, records, compression: 'zstd' }))
+  const batches = Array.from({ length: 40 }, (_, baseOffset) =>
+    buildBatch({ baseOffset, records, compression: 'zstd' }),
+  )
   const writes = (await merged(plan(batches), limit)).filter(write => write.kind === 'batch')
   deepEqual(new Set(writes.map(({ count }) => count)), new Set([2]))
-  deepEqual(writes.flatMap(produce).map(({ offset }) => offset), [...batches.keys()])
+  deepEqual(
+    writes.flatMap(produce).map(({ offset }) => offset),
+    [...batches.keys()],
+  )
 })
 
 test('a record that cannot fit gets a batch of its own', () => {
