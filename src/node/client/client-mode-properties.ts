@@ -19,6 +19,14 @@ export const clientModeProperties = {
       'In client mode, keeps producers out of mirrors with ACLs. Disable it, on all nodes, only if the destination ' +
       'cannot create ACLs. Any client with WRITE permission can then fail a mirror, and every mirror shows a warning.',
   }),
+  'lockstep.client.unsigned.state.policy': enumRow({
+    default: 'refuse',
+    values: ['refuse', 'accept', 'discard'] as const,
+    mutable: false,
+    doc:
+      'In client mode, what a starting node does if the link state ends with unsigned records that look like those of a ' +
+      'node. Set it for one start: to accept after a rollback to 0.3.0, or to discard if another client wrote them.',
+  }),
   'lockstep.client.gap.fill': enumRow({
     default: 'markers',
     values: ['markers', 'transactions', 'none'] as const,

@@ -6,6 +6,7 @@ import { type ClientSettings, clientSettings } from '../../client/properties/cli
 import { checkClientProperties, clientSchema } from '../../client/properties/parse-client-properties.ts'
 import { securityWarnings } from '../../client/properties/security-checks.ts'
 import type { FillPolicy } from '../../destination/client/append/writer-ports.ts'
+import type { UnsignedPolicy } from '../../destination/client/members/signed-state.ts'
 import { type Authorizer, allowAll } from '../../metadata/authorizer.ts'
 import { superUsersOf } from '../authorizer-settings.ts'
 import type { OwnPropertyName, OwnPropertyValue } from '../own-properties.ts'
@@ -18,6 +19,7 @@ export interface ClientModeSettings {
   /** Undefined if the file does not state it. */
   readonly allowsIfNoAcl: boolean | undefined
   readonly hasAclFence: boolean
+  readonly unsignedPolicy: UnsignedPolicy
   readonly appender: {
     readonly fillPolicy: FillPolicy
     readonly fillOffsetsPerSecond: number
@@ -111,6 +113,7 @@ export function clientModeSettings(
     principal: own('destination.principal'),
     allowsIfNoAcl: allowsIfNoAcl === undefined ? undefined : allowsIfNoAcl === 'true',
     hasAclFence: own('lockstep.client.acl.fence.enable') ?? true,
+    unsignedPolicy: own('lockstep.client.unsigned.state.policy') ?? 'refuse',
     appender: {
       fillPolicy: {
         gaps: own('lockstep.client.gap.fill') ?? 'none',

@@ -73,8 +73,15 @@ async function openLinks({ settings, environment: { logger }, startup, client }:
   const shared = { client, clock, random, logger }
   const nodeId = nodeIdOf(identityOf(settings.rest))
   const { ofRequests, ofProposals } = await nodeSignatures(settings)
-  const { statusTopic, sessionTimeoutMs } = mode
-  const members = await openMembers({ ...shared, nodeId, signatures: ofProposals, statusTopic, sessionTimeoutMs })
+  const { statusTopic, sessionTimeoutMs, unsignedPolicy } = mode
+  const members = await openMembers({
+    ...shared,
+    nodeId,
+    signatures: ofProposals,
+    statusTopic,
+    sessionTimeoutMs,
+    unsignedPolicy,
+  })
   let closeDestination = async (): Promise<void> => {}
   // The appender must outlive the membership, which drains it.
   startup.onStop('destination', () => closeDestination())

@@ -15,6 +15,8 @@ export interface GroupNode {
   readonly restUrl: string
   /** Random. It changes when the process restarts, or gives up a lease while requests are in flight. */
   readonly incarnation: string
+  /** Absent for a node of 0.3.0, and in the assignment of such a group leader. */
+  readonly signsState?: true | undefined
 }
 
 /** What a node sends in JoinGroup. */
@@ -42,7 +44,12 @@ export function assign(subscriptions: readonly Subscription[], generation: numbe
   const coordinator = members.find(({ term }) => term !== undefined) ?? members[0]
   const keptTerm = coordinator?.generation === generation - 1 ? coordinator.term : undefined
   const nodes = members
-    .map(({ nodeId, restUrl, incarnation }) => ({ nodeId, restUrl, incarnation }))
+    .map(({ nodeId, restUrl, incarnation, signsState }) => ({
+      nodeId,
+      restUrl,
+      incarnation,
+      ...(signsState && { signsState }),
+    }))
     .sort((a, b) => a.nodeId - b.nodeId)
   return { generation, id, nodes, coordinatorId: coordinator?.nodeId ?? -1, term: keptTerm ?? generation }
 }
@@ -75,7 +82,20 @@ function mixed(value: number): number {
   return (second ^ (second >>> 16)) >>> 0
 }
 
+/** What the link coordinator states about a batch of the state topic. */
+export interface StateSignature {
+  /** Of the other records of the batch. */
+  readonly digest: string
+  /** It had replayed the log below this offset. */
+  readonly position: number
+  /** Below this offset, the last record of each key is a node's, unless this batch has that key. */
+  readonly vouchedBelow: number
+  /** False while a node of the group would write without a signature. */
+  readonly isEnforced: boolean
+}
+
 interface Messages {
+  readonly state: StateSignature
   readonly subscription: Subscription
   readonly assignment: Assignment
 }

@@ -3,16 +3,22 @@ import { findCoordinators } from '../../../client/group-requests.ts'
 import type { NeededPermission } from '../../../metadata/missing-permission.ts'
 import type { BrokerConnection, CallableApi } from '../../../network/broker-connection.ts'
 import type { Environment } from './environment.ts'
-import { nodesGroupId, stateTransactionalId } from './names.ts'
+import { type MemberNames, memberNames } from './names.ts'
 import { checkCode, Refused } from './refusals.ts'
 import { within } from './time-limit.ts'
 
-export const groupPermission = { operation: 'READ', resource: 'GROUP', name: nodesGroupId } as const
-export const transactionPermission = {
+export type CoordinatorPermission = NeededPermission & { readonly name: string }
+
+export const groupPermission = ({ groupId }: MemberNames = memberNames): CoordinatorPermission => ({
+  operation: 'READ',
+  resource: 'GROUP',
+  name: groupId,
+})
+export const transactionPermission = ({ transactionalId }: MemberNames = memberNames): CoordinatorPermission => ({
   operation: 'WRITE',
   resource: 'TRANSACTIONAL_ID',
-  name: stateTransactionalId,
-} as const
+  name: transactionalId,
+})
 
 /** A broker that hangs must not use up a lease. The next attempt can choose another one. */
 const FIND_TIMEOUT_MS = 3000
@@ -20,12 +26,12 @@ const NO_RESPONSE = 'no response from a destination broker to FindCoordinator'
 
 export class CoordinatorConnection {
   readonly #environment: Environment
-  readonly #permission: NeededPermission & { readonly name: string }
+  readonly #permission: CoordinatorPermission
   readonly #closed = new AbortController()
   #connection: BrokerConnection | undefined
 
   /** `permission` names the group or the transactional id. */
-  constructor(environment: Environment, permission: NeededPermission & { readonly name: string }) {
+  constructor(environment: Environment, permission: CoordinatorPermission) {
     this.#environment = environment
     this.#permission = permission
   }

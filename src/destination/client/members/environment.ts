@@ -3,10 +3,13 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Random } from '../../../core/random.ts'
+import type { MemberNames } from './names.ts'
 
 export interface Environment {
   readonly client: Pick<KafkaClient, 'pool' | 'connections' | 'brokers'>
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
+  /** Default: those of the nodes. */
+  readonly names?: MemberNames
 }

@@ -163,7 +163,7 @@ export class GroupMembership implements Membership {
   }
 
   get #node(): GroupNode {
-    return { nodeId: this.nodeId, restUrl: this.#restUrl, incarnation: this.#incarnation }
+    return { nodeId: this.nodeId, restUrl: this.#restUrl, incarnation: this.#incarnation, signsState: true }
   }
 
   /** A node that fails to drain continues as a new incarnation, so that the next roster counts the old one as lost. */

@@ -9,7 +9,6 @@ import { sleep, type Timer } from '../../../core/clock.ts'
 import { Deadline } from '../../../core/deadline.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { randomUuid } from '../../../core/uuid.ts'
-import type { NeededPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { JoinGroupApi, type JoinGroupResponse } from '../../../protocol/messages/11-join-group.ts'
 import { HeartbeatApi } from '../../../protocol/messages/12-heartbeat.ts'
@@ -25,7 +24,7 @@ import {
   protocolName,
   protocolType,
 } from './assignment.ts'
-import { CoordinatorConnection, groupPermission } from './coordinator-connection.ts'
+import { CoordinatorConnection, type CoordinatorPermission, groupPermission } from './coordinator-connection.ts'
 import type { Environment } from './environment.ts'
 import { Listeners } from './listeners.ts'
 import { checkCode, Refused } from './refusals.ts'
@@ -36,8 +35,6 @@ export interface NodeGroupOptions extends Environment {
   readonly signatures: ProposalSignatures
   /** Also the rebalance timeout. */
   readonly sessionTimeoutMs: number
-  /** Default: the group of the nodes. */
-  readonly groupId?: string
 }
 
 /** What proves to the group coordinator that this node is the link coordinator. */
@@ -60,7 +57,7 @@ export class NodeGroup {
   /** Notified after any getter may have changed. */
   readonly changes = new Listeners()
   readonly #options: NodeGroupOptions
-  readonly #permission: NeededPermission & { readonly name: string }
+  readonly #permission: CoordinatorPermission
   readonly #connection: CoordinatorConnection
   readonly #stopping = new AbortController()
   #memberId = ''
@@ -77,7 +74,7 @@ export class NodeGroup {
     this.#options = options
     this.nodeId = options.nodeId
     this.leaseMs = LEASE * options.sessionTimeoutMs
-    this.#permission = { ...groupPermission, name: options.groupId ?? groupPermission.name }
+    this.#permission = groupPermission(options.names)
     this.#connection = new CoordinatorConnection(options, this.#permission)
   }
 

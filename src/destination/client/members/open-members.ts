@@ -5,17 +5,19 @@ import { CallRelay } from './call-relay.ts'
 import type { Environment } from './environment.ts'
 import { GroupMembership } from './group-membership.ts'
 import type { Members } from './members.ts'
-import { clientInboxTopicName, clientStateTopicName } from './names.ts'
+import { memberNames } from './names.ts'
 import { NodeGroup } from './node-group.ts'
 import { RemoteTopic } from './remote-topic.ts'
 import { SharedState } from './shared-state.ts'
+import type { UnsignedPolicy } from './signed-state.ts'
 import { StateReplica } from './state-replica.ts'
 import { StateWriter } from './state-writer.ts'
 
 export interface MembersOptions extends Environment {
   readonly nodeId: number
-  /** Signs proposals and the messages of the group. */
+  /** Signs the state, proposals and the messages of the group. */
   readonly signatures: ProposalSignatures
+  readonly unsignedPolicy?: UnsignedPolicy | undefined
   readonly statusTopic: string
   /** How long the other nodes wait for a silent node before they take over. */
   readonly sessionTimeoutMs?: number | undefined
@@ -40,26 +42,27 @@ const shortLived = {
   configs: { ...sizeLimit, 'retention.ms': String(HOUR_MS), 'segment.ms': String(HOUR_MS) },
 } as const
 
-export const internalTopics = (
-  environment: Environment,
-  [state, inbox, status]: readonly [state: string, inbox: string, status: string],
-): [state: RemoteTopic, inbox: RemoteTopic, status: RemoteTopic] => [
-  new RemoteTopic({ ...environment, ...compacted, name: state }),
-  new RemoteTopic({ ...environment, ...shortLived, name: inbox }),
-  new RemoteTopic({ ...environment, ...compacted, name: status }),
-]
+/** The state topic and the inbox. */
+export function memberTopics(environment: Environment): [state: RemoteTopic, inbox: RemoteTopic] {
+  const { stateTopic, inboxTopic } = environment.names ?? memberNames
+  return [
+    new RemoteTopic({ ...environment, ...compacted, name: stateTopic }),
+    new RemoteTopic({ ...environment, ...shortLived, name: inboxTopic }),
+  ]
+}
 
 /** Creates the internal topics if they do not exist, and loads the store. The caller closes the client. */
 export async function openMembers(options: MembersOptions): Promise<Members> {
   const { client, statusTopic, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options
-  const [topic, inbox, status] = internalTopics(options, [clientStateTopicName, clientInboxTopicName, statusTopic])
+  const [topic, inbox] = memberTopics(options)
+  const status = new RemoteTopic({ ...options, ...compacted, name: statusTopic })
   await Promise.all([topic.ensure(), inbox.ensure()])
-  const replica = new StateReplica(options, topic)
+  const group = new NodeGroup({ ...options, sessionTimeoutMs })
+  const replica = new StateReplica(options, topic, { ...options, isMember: () => group.isMember })
   await replica.load().catch(async error => {
     await replica.close()
     throw error
   })
-  const group = new NodeGroup({ ...options, sessionTimeoutMs })
   const writer = new StateWriter({ ...options, topic, replica, group })
   const parts = { ...options, group, replica, writer }
   const state = new SharedState({ ...parts, inbox })

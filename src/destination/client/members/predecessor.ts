@@ -8,7 +8,6 @@ import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts
 import { decodeSigned } from './assignment.ts'
 import { CoordinatorConnection, groupPermission } from './coordinator-connection.ts'
 import type { Environment } from './environment.ts'
-import { nodesGroupId } from './names.ts'
 
 export interface PredecessorOptions extends Environment {
   readonly nodeId: number
@@ -24,10 +23,11 @@ export async function awaitPredecessor(
   { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
 ): Promise<void> {
   const { clock, nodeId, signatures } = options
-  const connection = new CoordinatorConnection(options, groupPermission)
+  const permission = groupPermission(options.names)
+  const connection = new CoordinatorConnection(options, permission)
   const wouldPauseOthers = async (): Promise<boolean> => {
     const how = { min: 0, max: 5, timeoutMs: TIMEOUT_MS }
-    const [group] = (await connection.send(DescribeGroupsApi, { groups: [nodesGroupId] }, how)).groups
+    const [group] = (await connection.send(DescribeGroupsApi, { groups: [permission.name] }, how)).groups
     if (group?.groupState !== 'Stable' || group.members.length < 2) return false
     return group.members.some(one => decodeSigned('subscription', one.memberMetadata, signatures)?.nodeId === nodeId)
   }

@@ -11,8 +11,9 @@ import type { Assignment, GroupNode } from './assignment.ts'
 import type { Environment } from './environment.ts'
 import type { Store } from './members.ts'
 import type { NodeGroup } from './node-group.ts'
-import { type StateReplica, storeRecord } from './state-replica.ts'
+import type { StateReplica } from './state-replica.ts'
 import type { StateWriter } from './state-writer.ts'
+import { ROSTER_KEY, storeRecord } from './store-records.ts'
 
 export interface Roster {
   readonly assignmentId: string
@@ -23,7 +24,6 @@ export interface Roster {
   readonly isClean: boolean
 }
 
-const ROSTER_KEY = 'node/roster'
 const departureKey = (nodeId: number): string => `node/${nodeId}/departed`
 
 /** After this long, the requests of a lost node count as ended. It is far above a lease plus a request timeout. */

@@ -20,8 +20,9 @@ import type { Members, Store } from './members.ts'
 import type { NodeGroup } from './node-group.ts'
 import type { RemoteTopic } from './remote-topic.ts'
 import { rosterIn } from './roster.ts'
-import { isStoreRecord, type StateReplica, storeRecord } from './state-replica.ts'
+import type { StateReplica } from './state-replica.ts'
 import type { StateWriter } from './state-writer.ts'
+import { isStoreRecord, storeRecord } from './store-records.ts'
 
 export interface SharedStateOptions extends Environment {
   readonly group: NodeGroup

@@ -3,6 +3,7 @@ import {
   addPartitionToTransaction,
   endTransaction,
   initProducerId,
+  type Producer,
   type SendInVersions,
 } from '../../../client/transaction-requests.ts'
 import { Backoff } from '../../../core/backoff.ts'
@@ -15,9 +16,13 @@ import { ErrorCode } from '../../../protocol/errors.ts'
 import { ProduceApi } from '../../../protocol/messages/00-produce.ts'
 import { AddOffsetsToTxnApi } from '../../../protocol/messages/25-add-offsets-to-txn.ts'
 import { TxnOffsetCommitApi } from '../../../protocol/messages/28-txn-offset-commit.ts'
-import { CoordinatorConnection, groupPermission, transactionPermission } from './coordinator-connection.ts'
+import {
+  CoordinatorConnection,
+  type CoordinatorPermission,
+  groupPermission,
+  transactionPermission,
+} from './coordinator-connection.ts'
 import type { Environment } from './environment.ts'
-import { nodesGroupId as groupId, stateTransactionalId as transactionalId } from './names.ts'
 import type { Mandate } from './node-group.ts'
 import { checkCode, Refused } from './refusals.ts'
 import type { RemoteTopic } from './remote-topic.ts'
@@ -31,6 +36,8 @@ const PLAIN_BYTES_MAX = 64 * 1024
 export class StateProducer {
   readonly #environment: Environment
   readonly #topic: RemoteTopic
+  readonly #onTransactions: CoordinatorPermission
+  readonly #onGroup: CoordinatorPermission
   readonly #transactions: CoordinatorConnection
   readonly #group: CoordinatorConnection
   readonly #send: SendInVersions = (api, request, versions) =>
@@ -41,8 +48,10 @@ export class StateProducer {
   constructor(environment: Environment, topic: RemoteTopic) {
     this.#environment = environment
     this.#topic = topic
-    this.#transactions = new CoordinatorConnection(environment, transactionPermission)
-    this.#group = new CoordinatorConnection(environment, groupPermission)
+    this.#onTransactions = transactionPermission(environment.names)
+    this.#onGroup = groupPermission(environment.names)
+    this.#transactions = new CoordinatorConnection(environment, this.#onTransactions)
+    this.#group = new CoordinatorConnection(environment, this.#onGroup)
   }
 
   /** Takes a new producer epoch. That ends any open transaction, and fences all earlier requests of every node. */
@@ -51,9 +60,9 @@ export class StateProducer {
     this.#group.reset()
     await this.#topic.refresh()
     const { errorCode, producerId, producerEpoch } = await this.#afterPrevious(() =>
-      initProducerId(this.#send, transactionalId, TRANSACTION_TIMEOUT_MS),
+      initProducerId(this.#send, this.#onTransactions.name, TRANSACTION_TIMEOUT_MS),
     )
-    checkCode('InitProducerId', errorCode, transactionPermission)
+    checkCode('InitProducerId', errorCode, this.#onTransactions)
     this.#producer = { producerId, producerEpoch }
     this.#sequence = 0
   }
@@ -63,14 +72,14 @@ export class StateProducer {
     const { name, leader } = this.#topic
     const permission = { operation: 'WRITE', resource: 'TOPIC', name } as const
     const added = await this.#afterPrevious(() =>
-      addPartitionToTransaction(this.#send, { transactionalId, ...this.#producer }, { topic: name, partition: 0 }),
+      addPartitionToTransaction(this.#send, this.#transaction, { topic: name, partition: 0 }),
     )
     checkCode('AddPartitionsToTxn', added.errorCode, permission)
     const connection = await this.#environment.client.connections.to(leader)
     const topicData = [{ name, partitionData: [{ index: 0, records: this.#batchOf(records) }] }]
     const { response } = await connection.send(
       ProduceApi,
-      { transactionalId, acks: ACKS_ALL, timeoutMs, topicData },
+      { transactionalId: this.#onTransactions.name, acks: ACKS_ALL, timeoutMs, topicData },
       { version: connection.versionFor(ProduceApi.key, { min: 3, max: 9 }) },
     )
     const result = response.responses[0]?.partitionResponses[0]
@@ -83,9 +92,9 @@ export class StateProducer {
 
   /** Adds an offset commit to the transaction. The group coordinator refuses it unless the generation is current. */
   async prove({ generation, memberId }: Mandate, offset: number): Promise<void> {
-    const transaction = { transactionalId, groupId, ...this.#producer }
+    const transaction = { ...this.#transaction, groupId: this.#onGroup.name }
     const added = await this.#transactions.send(AddOffsetsToTxnApi, transaction, { min: 0, max: 3, timeoutMs })
-    checkCode('AddOffsetsToTxn', added.errorCode, groupPermission)
+    checkCode('AddOffsetsToTxn', added.errorCode, this.#onGroup)
     const { name } = this.#topic
     const partitions = [{ partitionIndex: 0, committedOffset: offsetToWire(offset), committedMetadata: null }]
     const { topics } = await this.#group.send(
@@ -98,13 +107,17 @@ export class StateProducer {
   }
 
   async end(outcome: 'commit' | 'abort'): Promise<void> {
-    const { errorCode } = await endTransaction(this.#send, { transactionalId, ...this.#producer }, outcome)
-    checkCode('EndTxn', errorCode, transactionPermission)
+    const { errorCode } = await endTransaction(this.#send, this.#transaction, outcome)
+    checkCode('EndTxn', errorCode, this.#onTransactions)
   }
 
   close(): void {
     this.#transactions.close()
     this.#group.close()
+  }
+
+  get #transaction(): Producer & { readonly transactionalId: string } {
+    return { transactionalId: this.#onTransactions.name, ...this.#producer }
   }
 
   #batchOf(records: readonly StateRecord[]): Buffer {

@@ -7,17 +7,8 @@ import { ReplayedTopic } from '../../replayed-topic.ts'
 import type { Environment } from './environment.ts'
 import { Listeners } from './listeners.ts'
 import type { RemoteTopic } from './remote-topic.ts'
-
-/** The engine's keys begin with a record kind, which is never -1. */
-const STORE_PREFIX = Buffer.from([0xff, 0xff])
-
-export const storeRecord = (key: string, value: Buffer | null): StateRecord => ({
-  key: Buffer.concat([STORE_PREFIX, Buffer.from(key)]),
-  value,
-})
-
-export const isStoreRecord = ({ key }: StateRecord): boolean =>
-  STORE_PREFIX.equals(key.subarray(0, STORE_PREFIX.length))
+import { SignedState, type SignedStateOptions } from './signed-state.ts'
+import { isStoreRecord, storeKeyOf } from './store-records.ts'
 
 /** How long this node waits to replay up to an offset that is known to exist. */
 const BEHIND_MS = 8000
@@ -31,6 +22,9 @@ export class StateReplica {
   readonly storeChanges = new Listeners()
   /** Called for every batch, after it has taken effect. */
   onReplayed: ((records: readonly StateRecord[], offset: number) => void) | undefined
+  /** Called after a batch, while records of another client wait for their repair. */
+  onForeign: (() => void) | undefined
+  readonly signed: SignedState
   readonly #environment: Environment
   readonly #topic: RemoteTopic
   readonly #replayed: ReplayedTopic
@@ -43,9 +37,13 @@ export class StateReplica {
   #backlog: (readonly StateRecord[])[] = []
   #toEngine: OnRecords = records => this.#backlog.push(records)
 
-  constructor(environment: Environment, topic: RemoteTopic) {
+  constructor(environment: Environment, topic: RemoteTopic, signing: SignedStateOptions) {
     const replayed = new ReplayedTopic(topic.name)
-    replayed.onRecords = (records, offset) => this.#apply(records, offset)
+    this.signed = new SignedState(signing, (records, offset) => this.#apply(records, offset))
+    replayed.onRecords = (records, offset) => {
+      this.signed.take(records, offset)
+      if (this.signed.foreignKeys > 0) this.onForeign?.()
+    }
     this.#environment = environment
     this.#topic = topic
     this.#replayed = replayed
@@ -83,6 +81,7 @@ export class StateReplica {
   async load(): Promise<void> {
     this.#reader.start()
     await this.catchUp()
+    this.signed.endLoad()
   }
 
   /**
@@ -145,7 +144,7 @@ export class StateReplica {
     for (const record of records) {
       this.#written.set(record.key.toString('latin1'), offset)
       if (!isStoreRecord(record)) continue
-      const key = record.key.subarray(STORE_PREFIX.length).toString()
+      const key = storeKeyOf(record)
       if (record.value === null) this.stored.delete(key)
       // A view would keep the whole response in memory.
       else this.stored.set(key, Buffer.from(record.value))

@@ -1,7 +1,7 @@
 /**
  * Appends to the state topic by compare-and-set, while this node is the link coordinator. Each batch is a transaction:
  *
- * 1. Produce the batch.
+ * 1. Sign and produce the batch.
  * 2. Replay everything before it, and check that the caller's decision still holds.
  * 3. Commit an offset with the group's generation. Kafka refuses that to a deposed coordinator.
  * 4. Commit the transaction.
@@ -25,7 +25,7 @@ import type { StateReplica } from './state-replica.ts'
 export interface StateWriterOptions extends Environment {
   readonly topic: RemoteTopic
   readonly replica: StateReplica
-  readonly group: Pick<NodeGroup, 'mandate'>
+  readonly group: Pick<NodeGroup, 'mandate' | 'assignment'>
 }
 
 interface Write {
@@ -37,6 +37,7 @@ interface Write {
 }
 
 const RETRY_DEADLINE_MS = 15_000
+const REPAIR_PAUSE_MS = 1000
 
 export class StateWriter {
   readonly #options: StateWriterOptions
@@ -48,10 +49,12 @@ export class StateWriter {
    * the next transaction before its checks.
    */
   #producerTerm: number | undefined
+  #isRepairing = false
 
   constructor(options: StateWriterOptions) {
     this.#options = options
     this.#producer = new StateProducer(options, options.topic)
+    options.replica.onForeign = () => void this.#repair()
   }
 
   /**
@@ -69,6 +72,26 @@ export class StateWriter {
     this.#closed.abort()
     this.#producer.close()
     await this.#queue.idle()
+  }
+
+  /** Every batch repairs what another client has written. A new link coordinator begins with its roster. */
+  async #repair(): Promise<void> {
+    const { replica, group, topic, clock, logger } = this.#options
+    if (this.#isRepairing) return
+    this.#isRepairing = true
+    while (replica.signed.foreignKeys > 0 && group.mandate && !this.#closed.signal.aborted) {
+      logger.warn('another client has written to the link state, so its records are undone. Revoke its permission', {
+        topic: topic.name,
+        keys: replica.signed.foreignKeys,
+      })
+      // The reader has not passed the foreign batch yet when it reports it.
+      await sleep(clock, 0, this.#closed.signal)
+      await this.write([], () => true).catch(error =>
+        logger.warn('the link state could not be repaired', { error: messageOf(error) }),
+      )
+      await sleep(clock, REPAIR_PAUSE_MS, this.#closed.signal)
+    }
+    this.#isRepairing = false
   }
 
   async #retry(write: Write, deadlineMs: number): Promise<boolean> {
@@ -91,20 +114,25 @@ export class StateWriter {
   }
 
   async #attempt(write: Write): Promise<boolean> {
-    const { replica } = this.#options
+    const { replica, group } = this.#options
     const { records, isCurrent, term } = write
     this.#mandateFor(write)
     if (this.#producerTerm !== term) await this.#producer.init()
     this.#producerTerm = term
     if (await this.#wasCommitted(write)) return true
     if (!isCurrent()) return false
-    const offset = await this.#producer.produce(records)
+    const { acceptedOffset } = replica.signed
+    const isEnforced = group.assignment?.nodes.every(({ signsState }) => signsState) === true
+    const offset = await this.#producer.produce(
+      replica.signed.sign(records, { position: replica.position, isEnforced }),
+    )
     let mayCommit = false
     try {
       if (offset < replica.position)
         throw new Refused(`${this.#options.topic.name} has lost records that this node has read: restart all nodes`)
       await replica.reached(offset)
       if (!isCurrent()) return false
+      if (replica.signed.acceptedOffset !== acceptedOffset) throw new Error('the signature misses an earlier batch')
       await this.#producer.prove(this.#mandateFor(write), offset)
       mayCommit = true
     } finally {

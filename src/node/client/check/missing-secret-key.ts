@@ -13,7 +13,9 @@ export async function missingSecretKey(environment: Environment, secrets: Secret
   if (topics.get(name)?.kind === 'missing') return undefined
   const topic = new RemoteTopic({ ...environment, name, cleanupPolicy: 'compact', configs: {} })
   await topic.refresh()
-  const replica = new StateReplica(environment, topic)
+  // The key in question may be the one that has signed the state, so every record counts.
+  const signatures = { sign: (bytes: Buffer): Buffer => bytes, isGenuine: (): boolean => false }
+  const replica = new StateReplica(environment, topic, { signatures, isMember: () => false })
   const batches: (readonly StateRecord[])[] = []
   replica.subscribe(records => batches.push(records))
   await replica.load().finally(() => replica.close())
