@@ -1,20 +1,15 @@
 /** Finds the permissions that a node in client mode lacks, with requests that change nothing. */
-import { checked } from '../../../client/broker-error.ts'
-import { findCoordinators } from '../../../client/group-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { createTopics } from '../../../client/topic-requests.ts'
 import { endTransaction, over } from '../../../client/transaction-requests.ts'
 import { sendToAny, sendToController } from '../../../destination/client/cache/admin-requests.ts'
 import { deniedOperations } from '../../../destination/client/cache/topic-permissions.ts'
 import type { AclOperationName } from '../../../metadata/authorizer.ts'
-import { isRefusal, type NeededPermission } from '../../../metadata/missing-permission.ts'
+import { isRefusal, missingPermission, type NeededPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi } from '../../../protocol/messages/03-metadata.ts'
 import { HeartbeatApi } from '../../../protocol/messages/12-heartbeat.ts'
 import { send } from '../send-request.ts'
-import { retrying } from './scratch-topic.ts'
-
-const TRANSACTION_KEY = 1
 
 /** The topic need not exist. */
 export async function missingOnTopic(
@@ -55,12 +50,15 @@ export async function missingOnTransactionalId(client: KafkaClient, name: string
   return isRefusal(errorCode) ? [{ operation: 'WRITE', resource: 'TRANSACTIONAL_ID', name }] : []
 }
 
-/** Waits while the destination creates `__transaction_state`. */
-export function transactionCoordinator(client: KafkaClient, transactionalId: string): Promise<number> {
-  return retrying(client, async () => {
-    const found = await client.pool.sendToAny(to =>
-      findCoordinators(to, [transactionalId], { keyType: TRANSACTION_KEY }),
-    )
-    return checked('FindCoordinator', found.get(transactionalId)).nodeId
-  })
+export const operationsOf = (permissions: readonly NeededPermission[]): string =>
+  permissions.map(({ operation }) => operation).join(', ')
+
+/** Words the missing permissions on one resource, or on all resources with a prefix. Empty if none is missing. */
+export function permissionText([first, ...others]: readonly NeededPermission[], prefix?: string): string {
+  if (!first) return ''
+  const text =
+    prefix === undefined
+      ? missingPermission(first)
+      : `${missingPermission({ ...first, name: prefix })} --resource-pattern-type prefixed`
+  return others.length > 0 ? `${text}. It also lacks ${operationsOf(others)} there` : text
 }

@@ -1,0 +1,213 @@
+/** The part of `--check` that does what a node does, under scratch names. It deletes everything that it creates. */
+import { randomBytes } from 'node:crypto'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { deleteTopics } from '../../../client/topic-requests.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { type Logger, silentLogger } from '../../../core/logger.ts'
+import { FILL_TRANSACTIONAL_ID_PREFIX } from '../../../destination/client/append/empty-transactions.ts'
+import type { FillPolicy } from '../../../destination/client/append/writer-ports.ts'
+import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
+import { readClusterFacts } from '../../../destination/client/cache/cluster-facts.ts'
+import { type ClientDestination, openClientDestination } from '../../../destination/client/client-destination.ts'
+import type { Environment } from '../../../destination/client/members/environment.ts'
+import type { MemberNames } from '../../../destination/client/members/names.ts'
+import { memberTopics, openMembers } from '../../../destination/client/members/open-members.ts'
+import { missingPermission } from '../../../metadata/missing-permission.ts'
+import { ErrorCode, errorName } from '../../../protocol/errors.ts'
+import { NodeSignatures } from '../../calls/node-signatures.ts'
+import type { ClientModeSettings } from '../client-mode-settings.ts'
+import type { DestinationReport } from './destination-report.ts'
+import { missingOnGroup, missingOnTopic, missingOnTransactionalId, permissionText } from './missing-permissions.ts'
+import { probeRetries } from './retry-probe.ts'
+import { ScratchMirror } from './scratch-mirror.ts'
+import { soleMembers } from './sole-members.ts'
+
+type ClientEnvironment = Environment & { readonly client: KafkaClient }
+
+interface Trial {
+  readonly environment: ClientEnvironment & { readonly names: MemberNames }
+  readonly mode: ClientModeSettings
+  readonly report: DestinationReport
+  readonly stem: string
+}
+
+type Filling = Exclude<FillPolicy['gaps'], 'none'>
+
+const SCRATCH_TOPIC = ['CREATE', 'READ', 'WRITE', 'ALTER_CONFIGS', 'DELETE'] as const
+const GAP_FILL = 'lockstep.client.gap.fill'
+const TIMESTAMP_LIMITS = [
+  'message.timestamp.before.max.ms',
+  'message.timestamp.after.max.ms',
+  'message.timestamp.difference.max.ms',
+]
+
+export async function tryMirroring(
+  base: ClientEnvironment,
+  mode: ClientModeSettings,
+  report: DestinationReport,
+): Promise<void> {
+  const { client } = base
+  const stem = `__lockstep_check_${randomBytes(6).toString('hex')}`
+  const missing = await missingOnTopic(client, stem, SCRATCH_TOPIC)
+  // The name is random, so only a prefixed ACL helps.
+  if (missing.length > 0)
+    return void report.problems.push(`the scratch topic cannot be used: ${permissionText(missing, '__lockstep')}`)
+  const names = { groupId: stem, transactionalId: stem, stateTopic: `${stem}_state`, inboxTopic: `${stem}_inbox` }
+  const trial = { environment: { ...base, names }, mode, report, stem }
+  try {
+    const logger = refusedConfigsTo(report)
+    const creations = await Promise.all(
+      memberTopics({ ...trial.environment, logger }).map(topic => failureOf(topic.ensure())),
+    )
+    const failure = creations.find(cause => cause !== undefined)
+    if (failure !== undefined)
+      return void report.problems.push(`the nodes' internal topics cannot be created: ${failure}`)
+    const failures = await Promise.all([
+      failureOf(tryMembers(trial)),
+      failureOf(withMirror(trial, mode.appender.fillPolicy.gaps, tryMirror)),
+    ])
+    report.problems.push(...failures.filter(cause => cause !== undefined))
+  } finally {
+    await deleteScratchTopics(trial, [names.stateTopic, names.inboxTopic])
+  }
+}
+
+/** A node logs each config that an internal topic has to do without. */
+function refusedConfigsTo({ warnings }: DestinationReport): Logger {
+  const warn: Logger['warn'] = (_message, { key, value, reason } = {}) => {
+    const text = `the nodes' internal topics get the brokers' default instead of ${key}=${value}: ${reason}`
+    if (!warnings.includes(text)) warnings.push(text)
+  }
+  return { ...silentLogger, warn }
+}
+
+async function tryMembers({ environment, mode, report, stem }: Trial): Promise<void> {
+  const { client } = environment
+  const missing = await Promise.all([missingOnGroup(client, stem), missingOnTransactionalId(client, stem)])
+  const [lacking] = missing.filter(permissions => permissions.length > 0)
+  if (lacking)
+    return void report.warnings.push(
+      `the group of the nodes and the link state were not tried: ${permissionText(lacking, '__lockstep')}`,
+    )
+  const { sessionTimeoutMs } = mode
+  const signatures = new NodeSignatures([randomBytes(32)])
+  await step('a node could not start', async () => {
+    const members = await openMembers({
+      ...environment,
+      nodeId: 0,
+      signatures,
+      statusTopic: `${stem}_status`,
+      sessionTimeoutMs,
+    })
+    await members.start('').finally(() => members.close())
+  })
+  report.facts.push('A node can join its group and write the link state.')
+}
+
+async function withMirror(
+  trial: Trial,
+  gaps: FillPolicy['gaps'],
+  use: (trial: Trial, mirror: ScratchMirror, destination: ClientDestination) => Promise<void>,
+): Promise<void> {
+  const { environment, mode, report, stem } = trial
+  const destination = await step('a node could not start', () =>
+    openClientDestination({
+      ...environment,
+      ...mode,
+      members: soleMembers(environment.client),
+      referenceTopic: environment.names.stateTopic,
+      appender: { ...mode.appender, fillPolicy: { gaps, tombstones: false } },
+      finishAt: () => Promise.reject(new Error('the check has no other node')),
+    }),
+  )
+  const mirror = new ScratchMirror(destination, environment, `${stem}_${gaps}`)
+  try {
+    await step('a mirror cannot be created', () => mirror.create())
+    await use(trial, mirror, destination)
+  } finally {
+    await mirror
+      .release()
+      .catch(error => report.warnings.push(`delete the ACLs on ${mirror.name}: ${messageOf(error)}`))
+    await destination.close()
+    await deleteScratchTopics(trial, [mirror.name])
+  }
+}
+
+async function tryMirror(trial: Trial, mirror: ScratchMirror, destination: ClientDestination): Promise<void> {
+  const { environment, mode, report } = trial
+  const { facts, warnings } = report
+  const { mayAlterAcls, mayWriteMarkers } = await readClusterFacts({
+    ...environment,
+    referenceTopic: environment.names.stateTopic,
+  })
+  const hasAcls = destination.acls().kind === 'acls'
+  const weakness = hasAcls ? destination.fenceWarning?.(mirror.name) : undefined
+  if (weakness !== undefined)
+    warnings.push(weakness.replace(`Clients can write to "${mirror.name}"`, 'clients can write to a mirror'))
+  if (mode.hasAclFence && mayAlterAcls && hasAcls) {
+    await step('a mirror cannot be made read-only', () => mirror.grantWriter())
+    facts.push('The nodes can create the ACLs of the write fence.')
+  }
+  for (const key of TIMESTAMP_LIMITS) {
+    const limit = Number(destination.topicConfig(mirror.topicId, key)?.value)
+    if (limit < Number.MAX_SAFE_INTEGER)
+      warnings.push(`${key} cannot be raised above ${limit}, so a record beyond that limit fails its mirror`)
+  }
+  await step('a mirror cannot start at the log start offset of its source', () => mirror.startLate())
+  await step('records cannot be mirrored', () => mirror.append(0))
+  facts.push(
+    'Idempotent writes work, also with old timestamps.',
+    'DeleteRecords works, so a mirror can start at any offset.',
+  )
+  await tryGaps(trial, mirror, mayWriteMarkers)
+  const uncompacted = await failureOf(mirror.compact())
+  if (uncompacted !== undefined)
+    warnings.push(`a mirror cannot follow a source topic that becomes compacted: ${uncompacted}`)
+  const refused = await step('a failover would not finish', () => mirror.failOver())
+  warnings.push(...refused.map(text => `at the failover of the scratch mirror, ${text}`))
+  await step('records cannot be written exactly once', () => probeRetries(environment.client, mirror.name))
+  facts.push('A failover makes the topic writable.')
+}
+
+async function tryGaps(trial: Trial, mirror: ScratchMirror, mayWriteMarkers: boolean): Promise<void> {
+  const { report, environment } = trial
+  const { gaps } = trial.mode.appender.fillPolicy
+  if (gaps === 'none')
+    return void report.warnings.push(`${GAP_FILL} is none, so transactional and compacted topics cannot be mirrored`)
+  const failure = await failureOf(mirror.append(2))
+  if (failure === undefined) return void report.facts.push(`Offset gaps can be filled with ${gaps}.`)
+  const prefix = FILL_TRANSACTIONAL_ID_PREFIX
+  const denied =
+    gaps === 'markers'
+      ? !mayWriteMarkers && missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })
+      : permissionText(await missingOnTransactionalId(environment.client, `${prefix}check`), prefix)
+  const cause = denied || failure
+  const other: Filling = gaps === 'markers' ? 'transactions' : 'markers'
+  const ofOther = await failureOf(
+    withMirror(trial, other, (_, second) => second.startLate().then(() => second.append(2))),
+  )
+  const alternative = ofOther === undefined ? `${other}, which works here` : 'none, for topics without gaps'
+  throw new Error(
+    `offset gaps cannot be filled with ${gaps}: ${cause}. Alternatively, set ${GAP_FILL} to ${alternative}`,
+  )
+}
+
+async function deleteScratchTopics({ environment, report }: Trial, names: readonly string[]): Promise<void> {
+  const deletion = async (): Promise<void> => {
+    const results = await sendToController(environment.client, (to, signal) => deleteTopics(to, names, { signal }))
+    const failed = results.find(
+      ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    )
+    if (failed) throw new Error(failed.errorMessage ?? errorName(failed.errorCode))
+  }
+  const failure = await failureOf(deletion())
+  if (failure !== undefined) report.warnings.push(`delete the scratch topic ${names.join(' and ')}: ${failure}`)
+}
+
+const step = <T>(consequence: string, run: () => Promise<T>): Promise<T> =>
+  run().catch(cause => {
+    throw new Error(`${consequence}: ${messageOf(cause)}`, { cause })
+  })
+
+/** Undefined if the work succeeds. */
+const failureOf = (work: Promise<unknown>): Promise<string | undefined> => work.then(() => undefined, messageOf)
