@@ -13,8 +13,6 @@ export const KAFKA_2_1: readonly number[] = [
   1, 1, 1, 1,
 ]
 
-const API_VERSIONS_NEWEST = KAFKA_2_1[ApiVersionsApi.key] ?? 0
-
 /** One direction of a connection, frame by frame. */
 export function eachFrame(from: Socket, handle: (frame: Buffer) => void): void {
   const assembler = new FrameAssembler({ frameBytesMax: 1 << 28, mayAlias: true, allocateAtOnceBytesMax: 1 << 16 })
@@ -55,7 +53,7 @@ export class HiddenApisProxy {
     const requested = new Map<number, number>()
     eachFrame(client, frame => {
       const [key, version, correlationId] = [frame.readInt16BE(0), frame.readInt16BE(2), frame.readInt32BE(4)]
-      if (key === ApiVersionsApi.key && version > API_VERSIONS_NEWEST)
+      if (key === ApiVersionsApi.key && version > (this.#newest[key] ?? 0))
         return client.write(respond(correlationId, refusal, 0))
       if (key === ApiVersionsApi.key) requested.set(correlationId, version)
       if (!this.#allows(key, version)) return cut()

@@ -5,7 +5,6 @@ import { AclPermission } from '../../../metadata/acl.ts'
 import { AclOperation } from '../../../metadata/authorizer.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
-import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
 import { DescribeClusterApi, type DescribeClusterResponse } from '../../../protocol/messages/60-describe-cluster.ts'
 import { ClientBench, createMirror } from '../fakes/client-bench.ts'
 import { denyWrite } from '../fence/fence-rules.ts'
@@ -59,7 +58,7 @@ test("a refused ACL change names the missing permission instead of Kafka's dump 
   const bench = await ClientBench.start(t)
   const destination = await bench.open()
   const results = [{ errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, errorMessage: 'Request Request(processor=2' }]
-  bench.interceptions.set(CreateAclsApi.key, () => ({ results }))
+  t.mock.method(bench.node.controller.acls, 'createAcls', async () => results)
   const [refusal] = await destination.createAcls([denyWrite('orders', 'User:app')])
   match(String(refusal?.message), /'orders': the principal of this node lacks ALTER on the cluster/)
 })

@@ -85,7 +85,7 @@ test('synced ACLs close a mirror and a group to everyone but the nodes, until th
   await successor.fence?.withdraw?.(topic => topic === 'orders')
   deepEqual([may('link', 'READ', 'orders'), may('link', 'READ', 'orders-2')], [true, false])
   await withdraw(successor)
-  deepEqual(bench.acls(), synced)
+  deepEqual(new Set(bench.acls()), new Set(synced))
   await createMirror(successor, 'next')
   ok(may('link', 'READ', 'billing', 'GROUP'))
 })

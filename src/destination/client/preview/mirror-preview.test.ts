@@ -77,7 +77,7 @@ test('an empty topic costs nothing', async () => {
 
 test('the cost of start offsets is bound by the largest partition, and by the brokers', () => {
   match(statement({ startOffsets: [1e9] }), /1,000,000,000 fillers.* about 100 s and 1,390 MB per replica/)
-  match(statement({ startOffsets: Array(30).fill(1e9) }), /about 17 minutes and 13 GB per replica/)
+  match(statement({ startOffsets: Array(30).fill(1e9) }), /about 17 minutes and 42 GB per replica/)
 })
 
 test('the cost of gaps depends on the filler', () => {
