@@ -120,4 +120,14 @@ describe('a destination that refuses topic configs', { skip: skipWithout('java')
     await write('keyed')
     await hasConfigs('keyed', { 'cleanup.policy': 'compact,delete', 'retention.ms': '604800000' })
   })
+
+  test('the deletion of a link names what its failovers could not set', async () => {
+    await mirror('last')
+    await there.alterConfigs('last', { 'max.message.bytes': '10485760' })
+    await hasHealth('last', ['CONFIG_REFUSED'])
+    const deletion = 'link delete west --fail-over-mirrors --force'
+    match(await cli(`${deletion} --dry-run`), /last: .*would keep max.message.bytes=8388608/)
+    match(await cli(deletion), /run: lockstep topic update last --config max.message.bytes=10485760/)
+    await write('last')
+  })
 })

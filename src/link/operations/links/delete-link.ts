@@ -13,6 +13,8 @@ import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/records/state-key.ts'
+import { previewRelease } from '../../state/hand-over-preview.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
@@ -54,7 +56,12 @@ export async function deleteLink(
     const retried = context.desired
       .mirrorsOf(link.linkId)
       .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
-    return { failedOver: open, warnings: [...warnings, ...deletionWarnings(retried.map(of => of.mirrorTopic))] }
+    const running = context.desired.mirrorsOf(link.linkId).filter(mirror => mirror.state !== 'STOPPED')
+    const refusals = await warningsByTopic(running, async mirror => {
+      const { blocker, warnings } = await previewRelease(context.destination, mirror)
+      return blocker === undefined ? warnings : [blocker]
+    })
+    return { failedOver: open, warnings: [...warnings, ...refusals, ...deletionWarnings(retried.map(of => of.mirrorTopic))] }
   }
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
@@ -130,8 +137,9 @@ export async function finishLinkDeletion(
     await context.operations.run(topicNameQueue(creation.mirrorTopic), () => finishMirrorCreation(context, creation))
   const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
   const phases = new Phases(context.clock)
-  await mapAll(running, ({ mirrorTopic }) => ensureStopped(context, { linkId, mirrorTopic }, phases))
-  const warnings = await endRetryWindows(context, linkId)
+  // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
+  const ofStops = await warningsByTopic(running, ({ mirrorTopic }) => ensureStopped(context, { linkId, mirrorTopic }, phases))
+  const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
     if (!link) return
@@ -146,14 +154,24 @@ export async function finishLinkDeletion(
   return warnings
 }
 
-/** Also succeeds if another request has stopped the mirror, or its topic was deleted. */
-async function ensureStopped(context: Context, id: MirrorId, phases: Phases): Promise<void> {
+/** Resolves to warnings. Also succeeds if another request has stopped the mirror, or its topic was deleted. */
+async function ensureStopped(context: Context, id: MirrorId, phases: Phases): Promise<readonly string[]> {
   try {
-    await failOverMirror(context, id, { alone: true, phases })
+    return (await failOverMirror(context, id, { alone: true, phases })).warnings ?? []
   } catch (error) {
     const record = context.desired.mirror(id.linkId, id.mirrorTopic)
     if (record !== undefined && record.state !== 'STOPPED') throw error
+    return []
   }
+}
+
+/** Each text appears once, with the topics that have it. */
+async function warningsByTopic(
+  mirrors: readonly MirrorRecord[],
+  warningsOf: (mirror: MirrorRecord) => Promise<readonly string[]>,
+): Promise<string[]> {
+  const found = await mapAll(mirrors, async mirror => (await warningsOf(mirror)).map(text => ({ text, topic: mirror.mirrorTopic })))
+  return [...Map.groupBy(found.flat(), ({ text }) => text)].map(([text, all]) => `${listed(all.map(({ topic }) => topic))}: ${text}`)
 }
 
 /** The names of the mirrors that are not stopped, and of those that are being created. */
