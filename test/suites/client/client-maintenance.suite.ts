@@ -12,6 +12,8 @@ import { assertCompactedCopy, ClientLoad, COMPACTED, TOPICS } from '../../suppor
 import { StatusWatch } from '../../support/chaos/status-watch.ts'
 import { type ClientFixture, diagnosing, startClientFixture } from '../../support/client-mode/client-fixture.ts'
 import { assertHoldsExactly, readCommitted } from '../../support/client-mode/committed-records.ts'
+import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
+import { passwordOf } from '../../support/security/secured-cluster.ts'
 import { highWatermarks } from '../../support/degraded/truthful-status.ts'
 import { eventually } from '../../support/eventually.ts'
 import { siteTopicConfigs } from '../../support/kafka/cluster.ts'
@@ -24,10 +26,10 @@ import { TopicSide } from '../../support/scenarios/topic-side.ts'
 
 const WAIT = { timeoutMs: 120_000, intervalMs: 400 }
 const BROKERS = [1, 2, 3]
-const STATE_TOPICS = ['__lockstep_state', '__lockstep_client_state']
+const STATE_TOPICS = ['__lockstep_client_inbox', '__lockstep_client_state']
 const TIERED = 'tiered'
 const TIERED_START = 1003
-const TIERED_CONFIGS = { 'remote.storage.enable': 'true', 'local.retention.bytes': '1', 'segment.ms': '60000' }
+const TIERED_CONFIGS = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' }
 const HOUR_MS = 3_600_000
 
 const opened = new Opened()
@@ -46,6 +48,7 @@ describe('maintenance of the destination in client mode', { skip: skipWithout('j
     await opened.close()
   })
   test('mirrors continue while their replicas and leaders move', diagnosed(survivesReassignments))
+  test('another client cannot change the link state', diagnosed(undoesForeignWrites))
   test('mirrors continue through a rolling restart and leader balancing', diagnosed(survivesRollingRestart))
   test('a new owner continues a mirror whose records are all in tiered storage', diagnosed(continuesTiered))
   test('deleting the link leaves exact, writable topics without a fence', diagnosed(deletesLink))
@@ -89,6 +92,39 @@ async function survivesReassignments(): Promise<void> {
   }
 }
 
+/** Deletes every key. The later tests restart the nodes, which then read these records again. */
+async function undoesForeignWrites(): Promise<void> {
+  const topic = '__lockstep_client_state'
+  const sasl = { mechanism: 'plain', username: 'admin', password: passwordOf('admin') } as const
+  const kafka = retryingKafkaJs(fixture.cluster.bootstrap, { sasl })
+  const [consumer, producer] = [kafka.consumer({ groupId: 'stranger' }), kafka.producer()]
+  const values = new Map<string, Buffer | null>()
+  let tombstones = 0
+  try {
+    await Promise.all([consumer.connect(), producer.connect()])
+    await consumer.subscribe({ topic, fromBeginning: true })
+    await consumer.run({
+      eachMessage: async ({ message: { key, value, headers } }) => {
+        values.set(key?.toString('hex') ?? '', value)
+        if (headers?.['foreign']) tombstones++
+      },
+    })
+    await eventually(async () => ok([...values.values()].some(value => value?.includes(COMPACTED))), WAIT)
+    const keys = [...values].flatMap(([key, value]) => (value ? [key] : []))
+    const messages = keys.map(key => ({ key: Buffer.from(key, 'hex'), value: null, headers: { foreign: 'yes' } }))
+    await producer.send({ topic, messages })
+    await eventually(async () => {
+      strictEqual(tombstones, keys.length)
+      const mirrors = [...values.values()].filter(value => TOPICS.some(name => value?.includes(name)))
+      ok(mirrors.length >= TOPICS.length, 'compaction would keep the records of the mirrors')
+    }, WAIT)
+  } finally {
+    await Promise.all([consumer.disconnect(), producer.disconnect()])
+  }
+  ok(nodes.some(({ output }) => output.includes('another client has written to the link state')))
+  await assertCatchesUp()
+}
+
 async function survivesRollingRestart(): Promise<void> {
   const { cluster, here } = fixture
   for (const id of BROKERS.toReversed()) {
@@ -121,7 +157,7 @@ async function continuesTiered(): Promise<void> {
   await link.mirror(TIERED, TIERED_CONFIGS)
   await write(8)
   await write(7)
-  // Retention rolls the active segment once it is too large to keep, so the brokers end up with an empty one.
+  // Retention rolls the active segment once it is too old to keep, so the brokers end up with an empty one.
   await eventually(async () => {
     const [end] = await highWatermarks(here, TIERED)
     for (const { dataDirectory } of cluster.brokers) {
@@ -165,7 +201,10 @@ async function deletesLink(): Promise<void> {
     for (const [name, value] of Object.entries(defaults))
       strictEqual(moved.configs[name] ?? value, original.configs[name] ?? value, `${name} of ${topic}`)
     const { first } = await eventually(() => application.produce(topic, record), WAIT)
-    strictEqual(first[0], original.partitions[0]?.highWatermark, topic)
+    // A request that a restart left without a response makes the failover end the partition with a marker.
+    const marker = new RegExp(`\\b${topic}\\b[^:]*: partition 0\\b[^:]* ends with a marker`)
+    const markers = Number(marker.test(deleted.err.replace(/\s+/g, ' ')))
+    strictEqual((first[0] ?? -1) - markers, original.partitions[0]?.highWatermark, `${topic}: ${deleted.err}`)
   }
 }
 
