@@ -13,7 +13,6 @@ import { StatusWatch } from '../../support/chaos/status-watch.ts'
 import { type ClientFixture, diagnosing, startClientFixture } from '../../support/client-mode/client-fixture.ts'
 import { assertHoldsExactly, readCommitted } from '../../support/client-mode/committed-records.ts'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
-import { passwordOf } from '../../support/security/secured-cluster.ts'
 import { highWatermarks } from '../../support/degraded/truthful-status.ts'
 import { eventually } from '../../support/eventually.ts'
 import { siteTopicConfigs } from '../../support/kafka/cluster.ts'
@@ -23,6 +22,7 @@ import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
+import { passwordOf } from '../../support/security/secured-cluster.ts'
 
 const WAIT = { timeoutMs: 120_000, intervalMs: 400 }
 const BROKERS = [1, 2, 3]

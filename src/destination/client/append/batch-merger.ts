@@ -11,15 +11,16 @@ import {
   type Fillers,
   groupWrites,
   type Merge,
-  type MergeMemory,
   type MergeOptions,
+  type MergeTools,
   mergeWrites,
 } from '../records/merge-writes.ts'
 import type { BatchWrite } from '../records/plan-writes.ts'
+import { RecompressionThreads } from './recompression.ts'
 
 const IDLE_BUFFER_BYTES_MAX = 32 * 1024 * 1024
-/** Bounds the decompressed records in memory. zlib then leaves one of libuv's four threads to DNS and SCRAM. */
-const MERGES_MAX = 3
+/** Bounds the copies that wait for a thread. */
+const MERGES_MAX = 8
 /** The merges of one partition that run ahead of its requests. */
 const MERGES_AHEAD = 2
 /** A sample has both, so that a single stall does not decide it. */
@@ -35,6 +36,7 @@ export class BatchMerger {
   /** Fresh memory would cost more than the merging. */
   readonly #buffers: FrameBuffers
   readonly #merges = new ByteBudget(MERGES_MAX)
+  readonly #threads: RecompressionThreads
   #runs = 0
   #countedToMs = 0
   /** The time in which any run was in flight, and the batches of those runs. Concurrent partitions share the time. */
@@ -43,6 +45,7 @@ export class BatchMerger {
 
   constructor(clock: Clock) {
     this.#clock = clock
+    this.#threads = new RecompressionThreads(clock)
     this.#buffers = new FrameBuffers({ idleBytesMax: IDLE_BUFFER_BYTES_MAX, clock })
   }
 
@@ -55,30 +58,32 @@ export class BatchMerger {
     options: MergeOptions,
     produce: (batches: AsyncIterable<BatchWrite>, count: number) => Promise<void>,
   ): Promise<void> {
-    const taken = new Set<ArrayBufferLike>()
-    const memory: MergeMemory = {
-      take: bytes => {
+    const taken: Buffer[] = []
+    const tools: MergeTools = {
+      allocate: bytes => {
         if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafe(bytes)
         const buffer = this.#buffers.take(bytes)
-        taken.add(buffer.buffer)
+        taken.push(buffer)
         return buffer
       },
-      give: buffer => {
-        if (taken.delete(buffer.buffer)) this.#buffers.give(buffer)
-      },
+      recompress: request => this.#threads.run(request),
     }
     const { batchMs, atMs } = this.#measured
     const isSlow = batchMs >= SLOW_BATCH_MS && this.#clock.monotonicMs() - atMs < SAMPLE_AGE_MS_MAX
     const steps = groupWrites(run, { ...options, batchMs: isSlow ? batchMs : 0 })
     const merge = async ({ writes }: Merge): Promise<BatchWrite[]> => {
       const release = await this.#merges.acquire(1)
-      return await mergeWrites(writes, options, memory).finally(() => release())
+      return await mergeWrites(writes, options, tools).finally(() => release())
     }
     const send = () => produce(batchesOf(steps, merge), steps.length)
     const isMostlyUnmerged = 2 * steps.length > run.length
     await (isMostlyUnmerged && steps.length >= BACKLOG_BATCHES_MIN ? this.#timed(steps.length, send) : send())
     // After an error the memory is not reused, because a socket could still be reading it.
-    for (const buffer of taken) this.#buffers.give(Buffer.from(buffer))
+    for (const buffer of taken) this.#buffers.give(buffer)
+  }
+
+  close(): void {
+    this.#threads.close()
   }
 
   async #timed(batches: number, produce: () => Promise<void>): Promise<void> {

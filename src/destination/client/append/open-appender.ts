@@ -47,12 +47,13 @@ const POLL_MS = 2000
 export function openAppender(options: AppenderOptions): ClientAppender {
   const { client, membership, store, clock } = options
   const requests = new WriteRequests(client, clock)
+  const merger = new BatchMerger(clock)
   const parts = {
     ...options,
     requests,
     requestTimeoutMs: client.options.settings.requestTimeoutMs,
     producerIdExpirationMs: options.producerIdExpirationMs ?? PRODUCER_ID_EXPIRATION_MS,
-    merger: new BatchMerger(clock),
+    merger,
     producerIds: new ProducerIds(client.pool),
     markerPace: new BrokerPace(clock, options.markersPerSecond ?? MARKERS_PER_SECOND),
     startFill: new StartFill(new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),
@@ -120,6 +121,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     async close() {
       polls.cancel()
       requests.close()
+      merger.close()
     },
   }
 }

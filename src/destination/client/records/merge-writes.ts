@@ -1,21 +1,9 @@
 /** Joins small batches into large ones, because a Produce request takes only one batch per partition. */
-import {
-  type BatchHeader,
-  type Compression,
-  compressionNames,
-  compressionOf,
-  readBatchHeader,
-} from '../../../protocol/batches/batch-header.ts'
-import { recordBytesOf } from '../../../protocol/batches/batch-iteration.ts'
-import {
-  at,
-  attributesAt,
-  HEADER_BYTES,
-  LOG_OVERHEAD_BYTES,
-  maxTimestampAt,
-  recordCountAt,
-} from '../../../protocol/batches/batch-layout.ts'
-import { bulkCodecs, type Codec } from '../../../protocol/batches/compression/bulk-codecs.ts'
+import { type Compression, compressionOf, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
+import { attributesAt, HEADER_BYTES, maxTimestampAt, recordCountAt } from '../../../protocol/batches/batch-layout.ts'
+import type { Codec } from '../../../protocol/batches/compression/codecs.ts'
+import { joined, type Recompression } from '../../../protocol/batches/recompress.ts'
 import { repackedBytesMax, repackRecords } from '../../../protocol/batches/repack-records.ts'
 import { type BatchWrite, planWrites } from './plan-writes.ts'
 
@@ -37,10 +25,10 @@ export interface MergeOptions {
   readonly codec?: Codec | undefined
 }
 
-export interface MergeMemory {
-  take(bytes: number): Buffer
-  /** Takes back memory that no write refers to. */
-  give(buffer: Buffer): void
+export interface MergeTools {
+  /** Provides the memory of uncompressed batches. */
+  allocate(bytes: number): Buffer
+  recompress(request: Recompression): Promise<Buffer | undefined> | Buffer | undefined
 }
 
 /**
@@ -48,8 +36,6 @@ export interface MergeMemory {
  * smallest `segment.bytes` even if the log cleaner or a broker compresses them differently.
  */
 const MERGED_BYTES_MAX = 1_000_000
-/** What a merge may decompress. */
-const PLAIN_BYTES_MAX = 8 * MERGED_BYTES_MAX
 /** The compression ratio that is assumed when batches are grouped. */
 const EXPANSION = 4
 
@@ -129,65 +115,36 @@ export function groupWrites(
 export async function mergeWrites(
   writes: readonly BatchWrite[],
   options: MergeOptions,
-  memory: MergeMemory,
+  tools: MergeTools,
 ): Promise<BatchWrite[]> {
   const [first] = writes
   if (!first || (writes.length === 1 && !needsOtherCodec(first, options))) return [...writes]
-  const batches = await mergedBatches(writes, options, memory)
+  const batches = await mergedBatches(writes, options, tools)
   if (batches) return writesFrom(first.baseOffset, batches)
   if (writes.length === 1) return writesFrom(first.baseOffset, reencoded(first.bytes, options))
   const half = Math.ceil(writes.length / 2)
-  const before = await mergeWrites(writes.slice(0, half), options, memory)
-  return [...before, ...(await mergeWrites(writes.slice(half), options, memory))]
+  const before = await mergeWrites(writes.slice(0, half), options, tools)
+  return [...before, ...(await mergeWrites(writes.slice(half), options, tools))]
 }
 
 /** Undefined if the records are invalid, or too large. */
 async function mergedBatches(
   writes: readonly BatchWrite[],
   options: MergeOptions,
-  memory: MergeMemory,
+  tools: MergeTools,
 ): Promise<Buffer[] | undefined> {
   const headers = writes.map(({ bytes }) => readBatchHeader(bytes, 0))
-  const sections = await plainSections(writes, headers).catch(() => undefined)
   const batchBytesMax = Math.min(MERGED_BYTES_MAX, options.batchBytesMax)
-  const plain = sections && repackRecords(headers, sections, { batchBytesMax, allocate: bytes => memory.take(bytes) })
   const codec = headers.map(compressionOf).find(name => name !== 'none')
-  if (!plain || !codec) return plain
-  const batches: Buffer[] = []
-  for (const batch of plain) batches.push(await compressed(batch, options.codec ?? codec, memory))
-  // A large record may fit only as its producer has compressed it.
-  return batches.every(({ length }) => length <= options.batchBytesMax) ? batches : undefined
-}
-
-async function plainSections(writes: readonly BatchWrite[], headers: readonly BatchHeader[]): Promise<Buffer[]> {
-  const runs: { readonly codec: Compression; readonly sections: Buffer[] }[] = []
-  for (const [index, header] of headers.entries()) {
-    const codec = compressionOf(header)
-    if (runs.at(-1)?.codec !== codec) runs.push({ codec, sections: [] })
-    runs.at(-1)?.sections.push(recordBytesOf((writes[index] as BatchWrite).bytes, header))
+  if (!codec) {
+    const sections = writes.map(({ bytes }) => bytes.subarray(HEADER_BYTES))
+    return repackRecords(headers, sections, { batchBytesMax, allocate: tools.allocate })
   }
-  const plain: Buffer[] = []
-  let bytesLeft = PLAIN_BYTES_MAX
-  for (const { codec, sections } of runs)
-    for (const section of codec === 'none' ? sections : await bulkCodecs[codec].decompress(sections, bytesLeft)) {
-      plain.push(section)
-      bytesLeft -= section.length
-    }
-  return plain
-}
-
-/** A batch that the codec would enlarge stays uncompressed. */
-async function compressed(plain: Buffer, codec: Codec, memory: MergeMemory): Promise<Buffer> {
-  const parts = await bulkCodecs[codec].compress(plain.subarray(HEADER_BYTES))
-  const sizeBytes = parts.reduce((sum, { length }) => sum + length, HEADER_BYTES)
-  if (sizeBytes >= plain.length) return plain
-  const batch = memory.take(sizeBytes)
-  let end = plain.copy(batch, 0, 0, HEADER_BYTES)
-  for (const part of parts) end += part.copy(batch, end)
-  memory.give(plain)
-  batch.writeInt32BE(sizeBytes - LOG_OVERHEAD_BYTES, at.batchLength)
-  batch.writeInt16BE(compressionNames.indexOf(codec), at.attributes)
-  return batch
+  const request = { batches: joined(writes.map(({ bytes }) => bytes)), codec: options.codec ?? codec, batchBytesMax }
+  const merged = await tools.recompress(request)
+  const batches = merged && [...batchesIn(merged)].map(header => bytesOfBatch(merged, header))
+  // A large record may fit only as its producer has compressed it.
+  return batches?.every(({ length }) => length <= options.batchBytesMax) ? batches : undefined
 }
 
 const reencoded = (batch: Buffer, options: MergeOptions): Buffer[] =>

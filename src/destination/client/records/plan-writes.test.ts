@@ -8,6 +8,7 @@ import { CODEC_MASK, HEADER_BYTES } from '../../../protocol/batches/batch-layout
 import { type BatchInput, buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { abortedBatchesOf, committedBatches } from '../../../protocol/batches/committed-batches.ts'
 import { fetchCommitted, randomLog } from '../../../protocol/batches/fakes/random-log.ts'
+import { recompress } from '../../../protocol/batches/recompress.ts'
 import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
 import { computeCrc, verifyBatch } from '../../../protocol/batches/verify-batch.ts'
 import { FILLER_RECORDS_MAX, fillerBatch, tombstoneFillers, withTimestamp } from './fillers.ts'
@@ -29,9 +30,9 @@ function produce({ bytes, baseOffset, count, maxTimestamp }: BatchWrite): Decode
   return records.map(record => ({ ...record, offset: baseOffset + record.offset }))
 }
 
-/** Merges the batches between the gaps. Memory that is given back is overwritten, as its next user would do. */
+/** Merges the batches between the gaps. */
 async function merged(writes: readonly PlannedWrite[], options: MergeOptions): Promise<PlannedWrite[]> {
-  const memory = { take: Buffer.allocUnsafe, give: (buffer: Buffer) => void buffer.fill(0) }
+  const tools = { allocate: Buffer.allocUnsafe, recompress }
   const result: PlannedWrite[] = []
   const run: BatchWrite[] = []
   for (const write of [...writes, undefined]) {
@@ -40,7 +41,7 @@ async function merged(writes: readonly PlannedWrite[], options: MergeOptions): P
       continue
     }
     for (const step of groupWrites(run.splice(0), { ...options, batchMs: 0 }))
-      if (step.kind === 'merge') result.push(...(await mergeWrites(step.writes, options, memory)))
+      if (step.kind === 'merge') result.push(...(await mergeWrites(step.writes, options, tools)))
       else if (step.kind === 'batch') result.push(step)
     if (write) result.push(write)
   }

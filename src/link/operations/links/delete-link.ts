@@ -8,13 +8,13 @@ import { linkError } from '../../api/errors.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
+import { previewRelease } from '../../state/hand-over-preview.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/records/state-key.ts'
-import { previewRelease } from '../../state/hand-over-preview.ts'
-import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
@@ -61,7 +61,10 @@ export async function deleteLink(
       const { blocker, warnings } = await previewRelease(context.destination, mirror)
       return blocker === undefined ? warnings : [blocker]
     })
-    return { failedOver: open, warnings: [...warnings, ...refusals, ...deletionWarnings(retried.map(of => of.mirrorTopic))] }
+    return {
+      failedOver: open,
+      warnings: [...warnings, ...refusals, ...deletionWarnings(retried.map(of => of.mirrorTopic))],
+    }
   }
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
@@ -138,7 +141,9 @@ export async function finishLinkDeletion(
   const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
   const phases = new Phases(context.clock)
   // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
-  const ofStops = await warningsByTopic(running, ({ mirrorTopic }) => ensureStopped(context, { linkId, mirrorTopic }, phases))
+  const ofStops = await warningsByTopic(running, ({ mirrorTopic }) =>
+    ensureStopped(context, { linkId, mirrorTopic }, phases),
+  )
   const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
@@ -170,8 +175,12 @@ async function warningsByTopic(
   mirrors: readonly MirrorRecord[],
   warningsOf: (mirror: MirrorRecord) => Promise<readonly string[]>,
 ): Promise<string[]> {
-  const found = await mapAll(mirrors, async mirror => (await warningsOf(mirror)).map(text => ({ text, topic: mirror.mirrorTopic })))
-  return [...Map.groupBy(found.flat(), ({ text }) => text)].map(([text, all]) => `${listed(all.map(({ topic }) => topic))}: ${text}`)
+  const found = await mapAll(mirrors, async mirror =>
+    (await warningsOf(mirror)).map(text => ({ text, topic: mirror.mirrorTopic })),
+  )
+  return [...Map.groupBy(found.flat(), ({ text }) => text)].map(
+    ([text, all]) => `${listed(all.map(({ topic }) => topic))}: ${text}`,
+  )
 }
 
 /** The names of the mirrors that are not stopped, and of those that are being created. */

@@ -8,9 +8,3 @@ export function checkBlockCount(codec: string, count: number): void {
   if (count > BLOCKS_MAX)
     throw new BatchError('too-large', `${codec}: the batch exceeds the limit of ${BLOCKS_MAX} blocks`)
 }
-
-/** Views of `bytes`, of which only the last is shorter than `blockBytes`. */
-export const blocksOf = (bytes: Buffer, blockBytes: number): Buffer[] =>
-  Array.from({ length: Math.ceil(bytes.length / blockBytes) }, (_, index) =>
-    bytes.subarray(index * blockBytes, (index + 1) * blockBytes),
-  )

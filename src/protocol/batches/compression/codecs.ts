@@ -8,14 +8,16 @@ import type { Compression } from '../batch-header.ts'
 import { compressLz4, decompressLz4 } from './lz4-frame.ts'
 import { compressXerial, decompressSnappy } from './xerial-snappy.ts'
 
-interface Codec {
+export type Codec = Exclude<Compression, 'none'>
+
+interface CodecFunctions {
   /** `level`: as in Kafka's topic configs; undefined = the library's own. */
   compress(bytes: Buffer, level?: number): Buffer
   /** Throws BatchError 'too-large' or 'decompression-failed'. */
   decompress(bytes: Buffer, bytesMax: number): Buffer
 }
 
-const codecs: Record<Exclude<Compression, 'none'>, Codec> = {
+const codecs: Record<Codec, CodecFunctions> = {
   gzip: {
     compress: (bytes, level) => gzipSync(bytes, level === undefined ? {} : { level }),
     decompress: (bytes, bytesMax) => bounded('gzip', () => gunzipSync(bytes, { maxOutputLength: bytesMax })),
@@ -33,14 +35,41 @@ const codecs: Record<Exclude<Compression, 'none'>, Codec> = {
  * Compresses the record section of a batch in the form that Kafka's Java reader accepts. gzip (-1 = its default) and
  * zstd have levels.
  */
-export const compress = (compression: Exclude<Compression, 'none'>, bytes: Buffer, level?: number): Buffer =>
+export const compress = (compression: Codec, bytes: Buffer, level?: number): Buffer =>
   codecs[compression].compress(bytes, level)
 
 /**
  * Decompresses a record section to at most `bytesMax` bytes. Throws BatchError 'too-large' or 'decompression-failed'.
  */
-export const decompress = (compression: Exclude<Compression, 'none'>, bytes: Buffer, bytesMax: number): Buffer =>
+export const decompress = (compression: Codec, bytes: Buffer, bytesMax: number): Buffer =>
   codecs[compression].decompress(bytes, bytesMax)
+
+/** Early releases of Node 24 stop after the first frame. */
+const readsManyZstdFrames = (): boolean =>
+  zstdDecompressSync(Buffer.concat([zstdCompressSync('a'), zstdCompressSync('b')])).length === 2
+let joinsZstd: boolean | undefined
+/** An output chunk of this many times the input usually holds all of it, which saves a copy. */
+const CHUNK_FACTOR = 6
+
+/**
+ * Decompresses the record sections of several batches, into one buffer or one for each. zlib sets up a context for each
+ * call, which takes as long as a small batch does. Throws like `decompress`.
+ */
+export function decompressAll(compression: Codec, sections: readonly Buffer[], bytesMax: number): Buffer[] {
+  joinsZstd ??= readsManyZstdFrames()
+  if (compression === 'gzip' || (compression === 'zstd' && joinsZstd)) {
+    const bytes = Buffer.concat(sections)
+    const chunkSize = constants.Z_MIN_CHUNK + Math.min(bytesMax, CHUNK_FACTOR * bytes.length)
+    const inflate = compression === 'gzip' ? gunzipSync : zstdDecompressSync
+    return [bounded(compression, () => inflate(bytes, { maxOutputLength: bytesMax, chunkSize }))]
+  }
+  let bytesLeft = bytesMax
+  return sections.map(section => {
+    const plain = decompress(compression, section, bytesLeft)
+    bytesLeft -= plain.length
+    return plain
+  })
+}
 
 function bounded(name: string, run: () => Buffer): Buffer {
   try {

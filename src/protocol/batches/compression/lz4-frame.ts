@@ -2,9 +2,9 @@
  * LZ4 frames around raw blocks: the library's own frame reader has no output bound, and what Kafka's Java reader
  * accepts (independent blocks, no dictionary) is best said here. Called by codecs.ts.
  */
-import { compress, compressSync, uncompressSync } from 'lz4-napi'
+import { compressSync, uncompressSync } from 'lz4-napi'
 import { BatchError } from '../batch-error.ts'
-import { blocksOf, checkBlockCount } from './block-limit.ts'
+import { checkBlockCount } from './block-limit.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const MAGIC = 0x184d2204
@@ -24,22 +24,20 @@ const EXPANSION_MAX = 255
 
 /** Frame of independent 64 KiB blocks without checksums or content size, as Kafka's Java producer writes. */
 export function compressLz4(bytes: Buffer): Buffer {
-  return Buffer.concat(frameOf(blocksOf(bytes, BLOCK_BYTES).map(plain => framedBlock(plain, compressSync(plain)))))
-}
-
-/** The parts of the same frame, compressed in the thread pool. */
-export async function compressLz4Async(bytes: Buffer): Promise<Buffer[]> {
-  const blocks = blocksOf(bytes, BLOCK_BYTES).map(async plain => framedBlock(plain, await compress(plain)))
-  return frameOf(await Promise.all(blocks))
-}
-
-const frameOf = (blocks: readonly Buffer[][]): Buffer[] => [frameHeader(), ...blocks.flat(), uint32(0)]
-
-/** The library puts the plain size in front of the block; its 4 bytes become the frame's block length. */
-function framedBlock(plain: Buffer, sized: Buffer): Buffer[] {
-  if (sized.length - 4 >= plain.length) return [uint32(plain.length + STORED), plain]
-  sized.writeUInt32LE(sized.length - 4)
-  return [sized]
+  const parts: Buffer[] = [frameHeader()]
+  for (let start = 0; start < bytes.length; start += BLOCK_BYTES) {
+    const plain = bytes.subarray(start, start + BLOCK_BYTES)
+    // The library puts the plain size in front of the block; its 4 bytes become the frame's block length.
+    const sized = compressSync(plain)
+    if (sized.length - 4 < plain.length) {
+      sized.writeUInt32LE(sized.length - 4)
+      parts.push(sized)
+    } else {
+      parts.push(uint32(plain.length + STORED), plain)
+    }
+  }
+  parts.push(uint32(0))
+  return Buffer.concat(parts)
 }
 
 function frameHeader(): Buffer {

@@ -2,9 +2,9 @@
  * Snappy as Kafka uses it: Java clients frame 32 KiB blocks the way snappy-java's stream does ("xerial"), librdkafka
  * and others send one raw block. Reads both, writes frames. Called by codecs.ts.
  */
-import { compress, compressSync, uncompressSync } from 'snappy'
+import { compressSync, uncompressSync } from 'snappy'
 import { BatchError } from '../batch-error.ts'
-import { blocksOf, checkBlockCount } from './block-limit.ts'
+import { checkBlockCount } from './block-limit.ts'
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00])
 const HEADER = Buffer.concat([MAGIC, Buffer.from([0, 0, 0, 1, 0, 0, 0, 1])])
@@ -12,22 +12,14 @@ const BLOCK_BYTES = 32 * 1024
 
 /** Frame of version 1, compatible with version 1, of blocks with their length in front. */
 export function compressXerial(bytes: Buffer): Buffer {
-  return Buffer.concat(frameOf(blocksOf(bytes, BLOCK_BYTES).map(plain => compressSync(plain))))
-}
-
-/** The parts of the same frame, compressed in the thread pool. */
-export async function compressXerialAsync(bytes: Buffer): Promise<Buffer[]> {
-  return frameOf(await Promise.all(blocksOf(bytes, BLOCK_BYTES).map(plain => compress(plain))))
-}
-
-function frameOf(blocks: readonly Buffer[]): Buffer[] {
   const parts: Buffer[] = [HEADER]
-  for (const block of blocks) {
+  for (let start = 0; start < bytes.length; start += BLOCK_BYTES) {
+    const block = compressSync(bytes.subarray(start, start + BLOCK_BYTES))
     const length = Buffer.allocUnsafe(4)
     length.writeInt32BE(block.length)
     parts.push(length, block)
   }
-  return parts
+  return Buffer.concat(parts)
 }
 
 /**
