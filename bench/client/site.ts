@@ -102,7 +102,14 @@ export class Site {
       const client = await opened.add(ClusterClient.connect(address))
       const assignment = [[id, ...ids.filter(other => other !== id)]]
       for (const compression of ['none', 'lz4', 'zstd'] as const) {
-        const size = { partitions: 1, recordsPerBatch: 16, bytes: options.warmUpBytes, compression, assignment }
+        const size = {
+          partitions: 1,
+          recordsPerBatch: compression === 'none' ? 16 : 500,
+          values: 'json' as const,
+          bytes: options.warmUpBytes,
+          compression,
+          assignment,
+        }
         await fillTopic(client, `warm-up-${id}-${compression}`, size)
       }
       brokers.push(client)
