@@ -1,3 +1,4 @@
+/** Tests the steps in which topic configs are changed. */
 import { deepEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/errors.ts'
