@@ -36,7 +36,7 @@ export const refusalWarnings = (topic: string, refused: readonly RefusedConfig[]
   refused.length === 0
     ? []
     : [
-        `${refusalText(refused, keeps)}. To set the rest once the destination accepts it, run: ` +
+        `${refusalText(refused, keeps)}. To set the rest once the destination accepts it, use kafka-configs.sh or run: ` +
           `lockstep topic update ${topic} ${refused.map(({ key, wanted }) => `--config ${key}=${wanted}`).join(' ')}`,
       ]
 

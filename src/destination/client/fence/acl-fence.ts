@@ -17,6 +17,7 @@ import { clientStateTopicName } from '../members/names.ts'
 import { StoredValues } from '../stored-values.ts'
 import { DefaultAccess, isProbe, STATE_THE_DEFAULT } from './default-access.ts'
 import {
+  AclsRefused,
   DELETE_THEM,
   denyWrite,
   EVERYONE,
@@ -65,10 +66,12 @@ export class AclFence {
   readonly #changes = new Batcher<readonly [topic: string, isFenced: boolean], readonly string[]>(changes =>
     this.#queue.run(async () => {
       const { fenced = [], released = [] } = Object.groupBy(new Map(changes), ([, is]) => (is ? 'fenced' : 'released'))
-      await this.#release(released.map(([topic]) => topic))
+      const refusals = await this.#releaseEach(released.map(([topic]) => topic))
       const created = await this.#guard(fenced.map(([topic]) => topic))
       const byTopic = Map.groupBy(created, ({ resourceName }) => resourceName)
-      return changes.map(([topic]) => byTopic.get(topic)?.map(({ principal }) => principal) ?? [])
+      return changes.map(
+        ([topic]) => refusals.get(topic) ?? byTopic.get(topic)?.map(({ principal }) => principal) ?? [],
+      )
     }),
   )
 
@@ -314,6 +317,22 @@ export class AclFence {
     )
     await this.#updateDenied(mistaken, 'delete')
     return missing
+  }
+
+  /** Resolves to the refusals by topic. They must not hold up the other topics. */
+  async #releaseEach(topics: readonly string[]): Promise<ReadonlyMap<string, Error>> {
+    try {
+      await this.#release(topics)
+      return new Map()
+    } catch (error) {
+      const refusals = new Map<string, Error>()
+      for (const topic of topics) {
+        const part = error instanceof AclsRefused && error.partFor(topic)
+        if (part) refusals.set(topic, part)
+      }
+      if (refusals.size === 0) throw error
+      return new Map([...refusals, ...(await this.#releaseEach(topics.filter(topic => !refusals.has(topic))))])
+    }
   }
 
   /** The record goes last, so that a repeated call finds what is left. */

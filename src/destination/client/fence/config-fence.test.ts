@@ -77,7 +77,7 @@ test('a size limit above the cap is predicted, and the release keeps the cap', a
   ok(!bench.sent.includes(IncrementalAlterConfigsApi.key))
   deepEqual(await release(destination, topicId, intended), [
     'the destination refuses max.message.bytes=10485760 (no such max.message.bytes), so the topic keeps ' +
-      'max.message.bytes=8388608. To set the rest once the destination accepts it, run: ' +
+      'max.message.bytes=8388608. To set the rest once the destination accepts it, use kafka-configs.sh or run: ' +
       'lockstep topic update orders --config max.message.bytes=10485760',
   ])
   deepEqual(overrides(), { 'max.message.bytes': '8388608', 'retention.ms': '1000' })

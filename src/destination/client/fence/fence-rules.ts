@@ -20,14 +20,30 @@ export const CREATE_THEM = 'The nodes retry until they succeed, or until you hav
 const nameIn = (codes: Readonly<Record<string, number>>, code: number): string | undefined =>
   Object.keys(codes).find(name => codes[name] === code)
 
+export class AclsRefused extends Error {
+  readonly #refused: readonly AclRefusal[]
+  readonly #texts: readonly [failure: string, remedy: string]
+
+  constructor(refused: readonly AclRefusal[], failure: string, remedy: string) {
+    const entries = refused.map(
+      ({ acl }) =>
+        `${nameIn(AclPermission, acl.permissionType)} ${nameIn(AclOperation, acl.operation) ?? 'ALL'} for ${acl.principal} ` +
+        `on '${acl.resourceName}'`,
+    )
+    super(`${failure}: ${refused[0]?.message.replace(/\.$/, '')} (refused: ${listed(entries)}). ${remedy}`)
+    this.#refused = refused
+    this.#texts = [failure, remedy]
+  }
+
+  /** Undefined if no refused ACL covers the topic. */
+  partFor(topic: string): AclsRefused | undefined {
+    const refused = this.#refused.filter(({ acl }) => coversTopic(acl, topic))
+    return refused.length === 0 ? undefined : new AclsRefused(refused, ...this.#texts)
+  }
+}
+
 export function requireNoRefusal(refused: readonly AclRefusal[], failure: string, remedy: string): void {
-  if (!refused[0]) return
-  const entries = refused.map(
-    ({ acl }) =>
-      `${nameIn(AclPermission, acl.permissionType)} ${nameIn(AclOperation, acl.operation) ?? 'ALL'} for ${acl.principal} ` +
-      `on '${acl.resourceName}'`,
-  )
-  throw new Error(`${failure}: ${refused[0].message.replace(/\.$/, '')} (refused: ${listed(entries)}). ${remedy}`)
+  if (refused.length > 0) throw new AclsRefused(refused, failure, remedy)
 }
 
 export const grantsWrite = ({ resourceType, permissionType, operation }: AclBinding): boolean =>

@@ -191,3 +191,13 @@ test('a refused DeleteAcls names the entries, and the release ends once the oper
   await release(destination, topicId)
   ok(bench.allows('app', 'WRITE', 'orders'))
 })
+
+test("one mirror's refused DeleteAcls does not hold up the release of another", async t => {
+  const { bench, destination } = await start(t)
+  const ids = [await createMirror(destination, 'held'), await createMirror(destination, 'free')]
+  const working = refuse(t, bench, 'deleteAcls')
+  await working(bench.acls().filter(({ resourceName }) => resourceName === 'free'))
+  const [held, free] = await Promise.allSettled(ids.map(id => release(destination, id)))
+  equal(free?.status, 'fulfilled')
+  match(held?.status === 'rejected' ? held.reason.message : '', /^(?!.*'free').*could not be removed.*'held'/)
+})
