@@ -76,6 +76,30 @@ export async function acceptedConfigs(search: ConfigSearch, wanted: ConfigChange
   return { changes, refused }
 }
 
+/** Where the search for an internal topic's limits ends: Kafka's default size, and a retention that deletes nothing. */
+const FALLBACKS: Readonly<Record<string, string>> = { [SIZE_LIMIT]: '1048588', 'retention.ms': '-1' }
+
+/** Creates an internal topic with as much of the `optional` configs as the cluster accepts. Rejects on an outage. */
+export async function createWithAccepted(
+  optional: ReadonlyMap<string, string>,
+  create: (configs: ReadonlyMap<string, string>, validateOnly: boolean) => Promise<ApiError>,
+): Promise<ApiError & Pick<AcceptedConfigs, 'refused'>> {
+  const first = await create(optional, false)
+  if (!REFUSALS.has(first.errorCode)) return { ...first, refused: [] }
+  const set = (changes: ConfigChanges): Map<string, string> =>
+    new Map([...changes].flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])))
+  const attempt = async (changes: ConfigChanges): Promise<ApiError> => {
+    const result = await create(set(changes), true)
+    // Another node has been faster, which the last request then reports.
+    return result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? { ...result, errorCode: ErrorCode.NONE } : result
+  }
+  const { changes, refused } = await acceptedConfigs(
+    { overrides: new Map(), defaultOf: key => FALLBACKS[key], attempt },
+    optional,
+  )
+  return { ...(await create(set(changes), false)), refused }
+}
+
 /** Undefined if the cluster accepts the changes. Rejects on an outage. */
 export async function refusalOf(
   { attempt }: Pick<ConfigSearch, 'attempt'>,
@@ -121,3 +145,10 @@ const isSame = (key: string, a: string, b: string): boolean =>
 
 const textOf = ({ errorCode, errorMessage }: ApiError): string =>
   (errorMessage ?? errorName(errorCode)).replace(/\.$/, '')
+
+/** The operator has not asked for the configs of a write fence, so their refusal needs an explanation. */
+export function explainFenceRefusal(message: string, needed: ReadonlyMap<string, string>): string {
+  const named = [...needed].filter(([key]) => message.includes(key)).map(entry => entry.join('='))
+  if (named.length === 0) return message
+  return `${message.replace(/\.$/, '')}. A mirror needs ${named.join(' and ')} until it stops, so exempt it from that rule`
+}

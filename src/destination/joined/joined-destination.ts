@@ -27,6 +27,7 @@ import {
 } from '../../metadata/placement/mirror-placement.ts'
 import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import { explainFenceRefusal } from '../accepted-configs.ts'
 import { type Assignments, ClusterDestination, type ClusterDestinationOptions } from '../cluster-destination.ts'
 import { type ListedKind, listGroupIds } from '../groups/group-listing.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
@@ -172,11 +173,11 @@ export class JoinedDestination extends ClusterDestination implements Destination
   ): Promise<CreateTopicResult> {
     const { fence } = this.#options
     const fenced = { ...request, configs: fence.configsOf(request.configs) }
-    if (options.validateOnly) return await super.createTopic(fenced, options)
-    await fence.guard(request.name)
+    if (!options.validateOnly) await fence.guard(request.name)
     const result = await super.createTopic(fenced, options)
-    if (!result.ok && result.reason !== 'unknown') await fence.unguard(request.name, request.operatorAcls)
-    return result
+    if (result.ok) return result
+    if (!options.validateOnly && result.reason !== 'unknown') await fence.unguard(request.name, request.operatorAcls)
+    return { ...result, message: explainFenceRefusal(result.message, fence.configsOf(new Map())) }
   }
 
   /** Undefined while the feature `share.version` is off. */

@@ -5,6 +5,7 @@ import type { Controller } from '../../metadata/controller-port.ts'
 import { type PartitionImage, type TopicImage, topicByName } from '../../metadata/metadata-image.ts'
 import { placeOwnTopic } from '../../metadata/placement/own-topics.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import { createWithAccepted, POLICY } from '../accepted-configs.ts'
 
 export interface OwnTopicOptions {
   readonly name: string
@@ -43,10 +44,16 @@ export class OwnTopic {
     const place = placeOwnTopic(controller.image, random)
     if (!place)
       throw new Error(`${name} cannot be created: it needs a Lockstep node and a Kafka broker that accept replicas`)
-    const all = new Map([...configs, ['min.insync.replicas', String(place.minInsyncReplicas)]])
     const topic = { name, partitions: -1, replicationFactor: -1, assignments: new Map([[0, place.replicas]]) }
-    const [created] = await controller.createTopics([{ ...topic, configs: all }], { validateOnly: false })
-    const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no response' }
+    const required = new Map([...configs].filter(([key]) => key === POLICY))
+    required.set('min.insync.replicas', String(place.minInsyncReplicas))
+    const optional = new Map([...configs].filter(([key]) => !required.has(key)))
+    const { errorCode, errorMessage } = await createWithAccepted(optional, async (accepted, validateOnly) => {
+      const [created] = await controller.createTopics([{ ...topic, configs: new Map([...accepted, ...required]) }], {
+        validateOnly,
+      })
+      return created ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'no response' }
+    })
     if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
       throw new Error(`${name} could not be created: ${messageOf(errorMessage ?? errorCode)}`)
   }

@@ -33,7 +33,10 @@ export interface JoinedFixture {
 
 /** Of the cluster that is joined; default: 2 brokers, 1 controller. */
 export interface JoinedFixtureOptions
-  extends Pick<ClusterOptions, 'properties' | 'controllers' | 'racks' | 'format' | 'quorum' | 'metadataDelay'> {
+  extends Pick<
+    ClusterOptions,
+    'properties' | 'controllers' | 'racks' | 'format' | 'quorum' | 'metadataDelay' | 'plugins'
+  > {
   readonly brokers?: number
   /** Default 4.3.1. LOCKSTEP_DESTINATION_VERSION overrides it. */
   readonly version?: KafkaVersion

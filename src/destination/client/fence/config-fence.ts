@@ -4,7 +4,14 @@ import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { type DestinationTopic, type RefusedConfig, refusalText, refusalWarnings } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
-import { acceptedConfigs, type ConfigChanges, POLICY, refusalOf, SIZE_LIMIT } from '../../accepted-configs.ts'
+import {
+  acceptedConfigs,
+  type ConfigChanges,
+  explainFenceRefusal,
+  POLICY,
+  refusalOf,
+  SIZE_LIMIT,
+} from '../../accepted-configs.ts'
 import { type ConfigTarget, changeConfigs } from '../../config-changes.ts'
 import { type PlannedRelease, ReleaseValidator } from '../../release-checks.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
@@ -106,7 +113,10 @@ export class ConfigFence {
     const optional = new Map(fence.filter(entry => !isRequired(entry)))
     if (!(await refusalOf(search, optional))) return { configs: configsWith(optional) }
     const ofRequired = await refusalOf(search, new Map())
-    if (ofRequired) return { refusal: ofRequired }
+    if (ofRequired) {
+      const errorMessage = ofRequired.errorMessage && explainFenceRefusal(ofRequired.errorMessage, requiredConfigs)
+      return { refusal: { ...ofRequired, errorMessage } }
+    }
     return { configs: configsWith((await acceptedConfigs(search, optional)).changes) }
   }
 

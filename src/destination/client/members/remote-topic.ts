@@ -8,7 +8,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { isRefusal, missingPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
-import { type ConfigChanges, isConfigRefusal } from '../../accepted-configs.ts'
+import { type ConfigChanges, createWithAccepted } from '../../accepted-configs.ts'
 import type { InternalTopic } from '../../internal-topics/internal-topic.ts'
 import { TopicWriter } from '../../internal-topics/topic-writer.ts'
 import type { Environment } from './environment.ts'
@@ -17,7 +17,7 @@ import { checkCode, Refused } from './refusals.ts'
 export interface RemoteTopicOptions extends Environment {
   readonly name: string
   readonly cleanupPolicy: 'compact' | 'delete'
-  /** Each is left out if the cluster refuses it, as managed services do with some configs. */
+  /** Each is lowered or left out if the cluster refuses it, as managed services do with some configs. */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -107,19 +107,10 @@ export class RemoteTopic implements InternalTopic {
       'min.insync.replicas': String(replicationFactor === REPLICAS ? 2 : 1),
       'unclean.leader.election.enable': 'false',
     }
-    const wanted = Object.entries({ ...durability, ...configs })
-    let result = await create(new Map(wanted), false)
-    if (isConfigRefusal(result.errorCode) && !isRefusal(result.errorCode)) {
-      const accepted = new Map<string, string>()
-      for (const [key, value] of wanted) {
-        const { errorCode, errorMessage: reason } = await create(new Map([...accepted, [key, value]]), true)
-        if (!isConfigRefusal(errorCode)) accepted.set(key, value)
-        else
-          logger.warn('the destination refuses a config, so its default applies', { topic: name, key, value, reason })
-      }
-      result = await create(accepted, false)
-    }
-    const { errorCode, errorMessage } = result
+    const wanted = new Map(Object.entries({ ...durability, ...configs }))
+    const { errorCode, errorMessage, refused } = await createWithAccepted(wanted, create)
+    for (const { key, wanted: value, reason } of refused)
+      logger.warn('the destination refuses a config of an internal topic', { topic: name, key, value, reason })
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
     const reason = isRefusal(errorCode)
       ? missingPermission({ operation: 'CREATE', resource: 'TOPIC', name })

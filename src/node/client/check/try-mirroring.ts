@@ -75,7 +75,7 @@ export async function tryMirroring(
 /** A node logs each config that an internal topic has to do without. */
 function refusedConfigsTo({ warnings }: DestinationReport): Logger {
   const warn: Logger['warn'] = (_message, { key, value, reason } = {}) => {
-    const text = `the nodes' internal topics get the brokers' default instead of ${key}=${value}: ${reason}`
+    const text = `the nodes' internal topics do without ${key}=${value}: ${reason}`
     if (!warnings.includes(text)) warnings.push(text)
   }
   return { ...silentLogger, warn }

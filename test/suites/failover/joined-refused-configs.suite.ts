@@ -1,0 +1,50 @@
+/** A node joins a cluster whose policy caps topic configs, and its mirrors stop there. */
+import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
+import { eventually } from '../../support/eventually.ts'
+import { destinationVersion, NEWEST_KAFKA } from '../../support/kafka/jars.ts'
+import { openRulesFile } from '../../support/managed/rules-file.ts'
+import { Opened } from '../../support/opened.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import { startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
+
+const CAP = 8_388_608
+const WAIT = { timeoutMs: 60_000, intervalMs: 200 }
+const RECORD = { records: [{ key: 'k', value: 'v' }] }
+
+test('a failover in joined mode keeps the cap of max.message.bytes', { skip: skipWithout('java') }, async t => {
+  const opened = new Opened()
+  t.after(() => opened.close())
+  const version = destinationVersion() ?? NEWEST_KAFKA
+  const { plugins, policies: properties, set } = await opened.add(openRulesFile(version))
+  await set({ max: { 'max.message.bytes': CAP } })
+  const fixture = await opened.add(startJoinedFixture({ version, brokers: 1, plugins, properties }))
+  const { here, there } = fixture
+  const node = await fixture.join()
+  const link = await eventually(() => fixture.link(node, { 'topic.config.sync.ms': '1000' }), WAIT)
+  const sizeOf = async (topic: string) => Number((await here.describe(topic)).configs['max.message.bytes'])
+  equal(await sizeOf('__lockstep_state'), CAP)
+
+  await there.createTopic('large')
+  await there.produce('large', RECORD)
+  await link.mirror('large')
+  await there.alterConfigs('large', { 'max.message.bytes': '10485760' })
+  await eventually(async () => {
+    const { health_reasons: reasons = [] } = await link.describe('large')
+    deepEqual(
+      reasons.map(({ code }) => code),
+      ['CONFIG_REFUSED'],
+    )
+  }, WAIT)
+  const failover = ['mirror', 'failover', 'large', '--link', link.name, '--force', '--wait']
+  const { code, out, err } = await lockstepAt(node.rest.origin, failover)
+  equal(code, 0, out + err)
+  match((out + err).replace(/\s+/g, ' '), /run: lockstep topic update large --config max.message.bytes=10485760/)
+  equal((await here.produce('large', RECORD)).first[0], 1)
+  equal(await sizeOf('large'), CAP)
+
+  await set({ forbiddenValues: { 'retention.ms': ['-1'] } })
+  await there.createTopic('limited', { configs: { 'retention.ms': '86400000' } })
+  await rejects(link.mirror('limited'), /retention.ms.*A mirror needs .*retention.ms=-1/)
+})
