@@ -285,6 +285,8 @@ async function syncs(): Promise<void> {
 async function rollsBack(): Promise<void> {
   const { there } = fixture
   const aclsBefore = await aclsOf(there)
+  // The link coordinator learns a moment later that another node's new partition has caught up.
+  await eventually(() => lockstep(`${CUTOVER} orders --dry-run`), WAIT)
   const command = lockstep(`${CUTOVER} orders --quiet-period 4m --timeout 5m`, { status: 1 })
   const isDraining = async () =>
     strictEqual(((await nodes[0].rest.call('GET', '/links/move/cutover')) as CutoverData).state, 'DRAINING')
