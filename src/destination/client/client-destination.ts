@@ -73,6 +73,7 @@ interface Parts extends ClientDestinationOptions {
   readonly missingOn: TopicPermissions
 }
 
+const NOT_REMOVABLE = 'the write fence cannot be removed, because'
 /** The validation of the topic covers CREATE. */
 const MIRROR_OPERATIONS = ['READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'] as const
 
@@ -183,7 +184,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     previewMirror: mirror => previewMirror(parts, mirror),
     fillerWarning: topicId => fillers.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
     searchWarning: topicId => searches.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
-    fenceWarning: topic => fenceWarning(fence, topic),
+    fenceWarning: topic => (releaseBlocker(parts, topic) ? undefined : fenceWarning(fence, topic)),
+    releaseBlocker: topic => releaseBlocker(parts, topic),
     acceptFillers: options.appender.fillPolicy.acceptsFillers
       ? undefined
       : topicId => appender.acceptFillers(topicId, cache.requireTopic(topicId).partitions),
@@ -252,18 +254,22 @@ function logOpener(
 }
 
 /** Only the controller can remove a fence, and only for a principal that may change its configs and ACLs. */
-function releaseCheck({ client, clock, cache, fence, missingOn }: Parts): ClientHandOverOptions['releaseFault'] {
+function releaseCheck(parts: Parts): ClientHandOverOptions['releaseFault'] {
+  const { client, clock, cache, missingOn } = parts
   const controllerFault = controllerCheck(client, clock)
   return async (topicId, action) => {
     const fault = await controllerFault()
     if (fault !== undefined) return fault
     const { name } = cache.requireTopic(topicId)
     // A failover finishes with the fence's configs.
-    const missing = action === 'promote' ? await missingOn(name, ['ALTER_CONFIGS']) : []
-    const keepsAcls = !cache.facts.mayAlterAcls && fence.deniedWriters(name).length > 0
-    const cause = missing[0] ?? (keepsAcls ? missingPermission({ operation: 'ALTER', resource: 'CLUSTER' }) : undefined)
-    return cause && `the write fence cannot be removed, because ${cause}`
+    const [missing] = action === 'promote' ? await missingOn(name, ['ALTER_CONFIGS']) : []
+    return missing === undefined ? releaseBlocker(parts, name) : `${NOT_REMOVABLE} ${missing}`
   }
+}
+
+function releaseBlocker({ cache, fence }: Parts, topic: string): string | undefined {
+  if (cache.facts.mayAlterAcls || fence.deniedWriters(topic).length === 0) return undefined
+  return `${NOT_REMOVABLE} ${missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })}`
 }
 
 function fenceWarning(fence: ClientFence, topic: string): string | undefined {

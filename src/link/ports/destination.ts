@@ -77,6 +77,8 @@ export interface Destination {
   searchWarning?(topicId: Uuid): string | undefined
   /** Warns that clients can write to a mirror. Absent if the fence or the write gate always stops them. */
   fenceWarning?(topic: string): string | undefined
+  /** Names a permission without which no stop can remove the fence. Absent if the fence needs none. */
+  releaseBlocker?(topic: string): string | undefined
   /** Lets a mirror skip deleted offsets with fillers, which consumers can read. Absent if that needs no consent. */
   readonly acceptFillers?: ((topicId: Uuid) => Promise<void>) | undefined
   /** `retentionMs` is how long the cluster keeps the offsets of an idle group. */

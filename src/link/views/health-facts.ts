@@ -44,6 +44,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     fillerWarning: record.state === 'STOPPED' ? undefined : context.destination.fillerWarning?.(record.topicId),
     searchWarning: context.destination.searchWarning?.(record.topicId),
     refusedConfigs: context.destination.fence?.releases?.refused(record.topicId),
+    releaseBlocker: record.state === 'STOPPED' ? undefined : context.destination.releaseBlocker?.(record.mirrorTopic),
     strandedRecords: runtime?.stranded.of(record)?.records,
     mayBeRetried: runtime?.stranded.of(record)?.mayBeRetried,
   })

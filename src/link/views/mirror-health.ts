@@ -51,6 +51,7 @@ export interface MirrorFacts {
   readonly searchWarning?: string | undefined
   /** What the destination would refuse when the mirror stops. */
   readonly refusedConfigs?: readonly RefusedConfig[] | undefined
+  readonly releaseBlocker?: string | undefined
   readonly strandedRecords?: number | undefined
   readonly mayBeRetried?: boolean | undefined
 }
@@ -98,6 +99,7 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
   if (facts.fillerWarning !== undefined) yield ['VISIBLE_FILLERS', facts.fillerWarning]
   if (facts.refusedConfigs?.length)
     yield ['CONFIG_REFUSED', `${refusalText(facts.refusedConfigs, 'would stop with')}. ${REFUSAL_REMEDY}`]
+  if (facts.releaseBlocker !== undefined) yield ['FENCE_NOT_REMOVABLE', facts.releaseBlocker]
   if (facts.stateBlocker !== undefined)
     yield ['LINK_STATE_BLOCKED', `mirror actions cannot be recorded: ${facts.stateBlocker}`]
   if (!facts.isCoordinator)

@@ -209,6 +209,7 @@ const advisories: ReadonlySet<HealthCode> = new Set([
   'BROKER_OUT_OF_SYNC',
   'TOMBSTONES_AT_RISK',
   'CONFIG_REFUSED',
+  'FENCE_NOT_REMOVABLE',
   'TASK_FAILING',
   'LAGGING',
   'NOT_CAUGHT_UP',

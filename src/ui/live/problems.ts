@@ -53,6 +53,7 @@ const WORDS: Readonly<Record<string, string>> = {
   VISIBLE_FILLERS: 'with visible fillers',
   TIME_SEARCH_FAILS: 'with failing searches by time',
   CONFIG_REFUSED: 'with a refused config',
+  FENCE_NOT_REMOVABLE: 'with a fence that cannot be removed',
   TASK_FAILING: 'with a failing task',
   LAGGING: 'lagging',
   NOT_CAUGHT_UP: 'catching up',

@@ -14,7 +14,8 @@ export const NOT_CREATED = 'the write fence could not be created'
 export const WITHOUT_FENCE =
   'If the destination cannot create ACLs, set lockstep.client.acl.fence.enable=false on all nodes, and keep ' +
   'producers away from the mirrors yourself'
-export const DELETE_THEM = 'The nodes retry until they succeed, or until you have deleted these ACLs by other means'
+export const DELETE_THEM =
+  'The nodes retry until they succeed, or until they see that you have deleted these ACLs by other means, which needs DESCRIBE on the cluster'
 export const CREATE_THEM = 'The nodes retry until they succeed, or until you have created these ACLs by other means'
 
 const nameIn = (codes: Readonly<Record<string, number>>, code: number): string | undefined =>

@@ -201,3 +201,13 @@ test("one mirror's refused DeleteAcls does not hold up the release of another", 
   equal(free?.status, 'fulfilled')
   match(held?.status === 'rejected' ? held.reason.message : '', /^(?!.*'free').*could not be removed.*'held'/)
 })
+
+test('nodes that have lost ALTER on the cluster report that no stop can finish', async t => {
+  const { bench, destination, open } = await start(t)
+  await createMirror(destination, 'orders')
+  equal(destination.releaseBlocker?.('orders'), undefined)
+  await bench.node.controller.acls.createAcls([allow(on('CLUSTER', 'kafka-cluster'), 'User:app', WRITE)])
+  const successor = await open()
+  match(successor.releaseBlocker?.('orders') ?? '', /fence cannot be removed, because .* lacks ALTER on the cluster/)
+  equal(successor.fenceWarning?.('orders'), undefined)
+})

@@ -9,6 +9,7 @@ import type { FillPolicy } from '../../../destination/client/append/writer-ports
 import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
 import { readClusterFacts } from '../../../destination/client/cache/cluster-facts.ts'
 import { type ClientDestination, openClientDestination } from '../../../destination/client/client-destination.ts'
+import { DELETE_THEM } from '../../../destination/client/fence/fence-rules.ts'
 import type { Environment } from '../../../destination/client/members/environment.ts'
 import type { MemberNames } from '../../../destination/client/members/names.ts'
 import { memberTopics, openMembers } from '../../../destination/client/members/open-members.ts'
@@ -125,9 +126,7 @@ async function withMirror(
     await step('a mirror cannot be created', () => mirror.create())
     await use(trial, mirror, destination)
   } finally {
-    await mirror
-      .release()
-      .catch(error => report.warnings.push(`delete the ACLs on ${mirror.name}: ${messageOf(error)}`))
+    await mirror.release().catch(() => report.warnings.push(`delete all ACLs on the scratch topic ${mirror.name}`))
     await destination.close()
     await deleteScratchTopics(trial, [mirror.name])
   }
@@ -206,7 +205,8 @@ async function deleteScratchTopics({ environment, report }: Trial, names: readon
 
 const step = <T>(consequence: string, run: () => Promise<T>): Promise<T> =>
   run().catch(cause => {
-    throw new Error(`${consequence}: ${messageOf(cause)}`, { cause })
+    // The check does not retry.
+    throw new Error(`${consequence}: ${messageOf(cause).replace(`. ${DELETE_THEM}`, '')}`, { cause })
   })
 
 /** Undefined if the work succeeds. */
