@@ -49,10 +49,10 @@ const line = { roundTripMs: 100, bytesPerSecond: (Number(values.megabits) * 1e6)
 const CASES: Readonly<Record<string, (site: Site) => Promise<Result[]>>> = {
   'plain-1': site => backlog(site, 1, 'none', 1000),
   'plain-8': site => backlog(site, 8, 'none', 1000),
-  'lz4-1': site => backlog(site, 1, 'lz4', 250),
-  'lz4-8': site => backlog(site, 8, 'lz4', 250),
-  'zstd-1': site => backlog(site, 1, 'zstd', 100),
-  'zstd-8': site => backlog(site, 8, 'zstd', 100),
+  'lz4-1': site => backlog(site, 1, 'lz4', 400),
+  'lz4-8': site => backlog(site, 8, 'lz4', 400),
+  'zstd-1': site => backlog(site, 1, 'zstd', 200),
+  'zstd-8': site => backlog(site, 8, 'zstd', 200),
   'rtt-100': site => overLine(site, sizeOf(1, 'none', 1200), line),
   transactions: site => transactions(site, Number(values.seconds)),
   'start-offset': site => startOffset(site, Number(values['start-offset'])),
@@ -81,6 +81,9 @@ try {
     warmUpBytes: Number(values.megabytes ?? 1000) * 1e5,
     profile: values.profile,
   })
+  // Lockstep copies first, so it alone would pay while the brokers compile the path of an idempotent producer.
+  for (const codec of ['lz4', 'zstd'] as const)
+    if (names.some(name => name.startsWith(codec))) await besideMirrorMaker(site, sizeOf(8, codec, 200), false)
   for (const { name, run } of cases) {
     const startMs = performance.now()
     for (const [measure, result, target = '', isMet] of await run(site)) {

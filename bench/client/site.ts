@@ -101,7 +101,7 @@ export class Site {
     for (const { id, address } of destination.cluster.brokers) {
       const client = await opened.add(ClusterClient.connect(address))
       const assignment = [[id, ...ids.filter(other => other !== id)]]
-      for (const compression of ['none', 'lz4', 'zstd'] as const) {
+      for (const compression of ['none', 'lz4'] as const) {
         const size = {
           partitions: 1,
           recordsPerBatch: compression === 'none' ? 16 : 500,
