@@ -19,6 +19,8 @@ const { values, positionals } = parseArgs({
     megabytes: { type: 'string' },
     /** Records of 1,000 bytes in each batch of a backlog. */
     batch: { type: 'string', default: '16' },
+    /** JSON events. Otherwise half of each value is random and the rest is zeros, which costs a codec far less. */
+    json: { type: 'boolean', default: true },
     'mirror-maker': { type: 'boolean', default: true },
     /** The rate of the line in the case `rtt-100`. */
     megabits: { type: 'string', default: '1000' },
@@ -38,7 +40,7 @@ const { values, positionals } = parseArgs({
 const sizeOf = (partitions: number, compression: 'none' | 'lz4' | 'zstd', megabytes: number) => ({
   partitions,
   compression,
-  values: 'json' as const,
+  ...(values.json && { values: 'json' as const }),
   recordsPerBatch: Number(values.batch),
   bytes: Number(values.megabytes ?? megabytes) * 1e6,
 })
