@@ -260,3 +260,15 @@ test('an engine that stops interrupts a handover that waits, and the next one co
   equal(topicOf(fixture).configs.get('max.message.bytes'), '5000')
   await fixture.engine.stop()
 })
+
+test('the deletion of a link reports the warnings of its failovers, whichever caller makes them', async () => {
+  const fixture = await fencedMirror()
+  fixture.cluster.fence.warnings = ['it keeps a config']
+  const deletions = [1, 2].map(() => fixture.engine.deleteLink('west', { force: true, validateOnly: false }))
+  for (const { warnings } of await Promise.all(deletions))
+    deepEqual(
+      warnings.filter(text => text.includes('keeps a config')),
+      ['orders: it keeps a config'],
+    )
+  await fixture.engine.stop()
+})

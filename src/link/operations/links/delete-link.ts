@@ -127,11 +127,25 @@ async function retentionWarnings(context: Context, link: LinkRecord, topics: rea
  * Runs the steps after the durable intent, and resolves to warnings. The reconciler repeats them after a crash until
  * the link is deleted.
  */
-export async function finishLinkDeletion(
+export function finishLinkDeletion(
   context: Context,
   linkId: LinkRecord['linkId'],
   { mayLeaveLocks = true } = {},
 ): Promise<string[]> {
+  const running = deletions.get(context.operations) ?? new Map<string, Promise<string[]>>()
+  deletions.set(context.operations, running)
+  const attempt = (): Promise<string[]> => runDeletion(context, linkId, mayLeaveLocks)
+  const shared = running.get(linkId)
+  if (shared) return shared.catch(attempt)
+  const own = attempt().finally(() => running.delete(linkId))
+  running.set(linkId, own)
+  return own
+}
+
+/** By engine and link. The reconciler sees the intent before the request continues, and would get its warnings. */
+const deletions = new WeakMap<Context['operations'], Map<string, Promise<string[]>>>()
+
+async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLeaveLocks: boolean): Promise<string[]> {
   await context.journal.certain()
   for (const creation of context.desired
     .creations()
