@@ -127,9 +127,17 @@ export class MirrorPartition implements FetchSink {
     if (foreign) return foreign
     const state = this.#options.log.state()
     if (state.logStartOffset === state.logEndOffset) return 'continue'
-    const ranges = this.#options.ledger.ranges(state.logEndOffset)
-    const divergence = divergenceOf(response, { ...state, ranges })
-    return divergence ? this.#truncated(divergence.reason) : 'continue'
+    const { ledger } = this.#options
+    const divergence = divergenceOf(response, { ...state, ranges: ledger.ranges(state.logEndOffset) })
+    if (!divergence) return 'continue'
+    // With outdated ranges, a new leader epoch of the source looks like a truncation.
+    try {
+      await ledger.confirm()
+    } catch (error) {
+      return this.#held(error)
+    }
+    const isCurrent = ledger.lastEpoch(state.logEndOffset) === response.requestedEpoch
+    return isCurrent ? this.#truncated(divergence.reason) : { retryAfterMs: this.#backoff.nextMs() }
   }
 
   async onEpochsUnavailable(): Promise<SinkDecision> {

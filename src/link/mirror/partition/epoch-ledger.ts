@@ -85,6 +85,14 @@ export class EpochLedger {
     if (ranges.length < this.#recorded().length) await this.#write({ ranges })
   }
 
+  /**
+   * A joined node can become a partition's leader before it has replayed the ranges of its predecessor. A write succeeds
+   * only on the current state, so this rejects or resolves with `ranges` up to date.
+   */
+  async confirm(): Promise<void> {
+    if (this.#recordsLed) await this.#write({})
+  }
+
   get gaps(): GapState | undefined {
     const { topicId, partition, sourceClusterId } = this.#key
     return this.#desired.gapState(topicId, partition, sourceClusterId)
