@@ -119,3 +119,9 @@ test('after a cutover, each synced group shows whether it has resumed, and its l
     { group: 'waiting', hasResumed: false, hasMembers: false, lag: 3, problem: null },
   ])
 })
+
+test('a readiness check that outlasts the term of its coordinator can be retried, and reports no failures', async () => {
+  const fixture = await mirroring()
+  const check = fixture.engine.cutovers.check('west', { selection: { names: ['orders'] } })
+  await Promise.all([rejects(check, /coordinator is not available: this node lost that role/), fixture.engine.stop()])
+})

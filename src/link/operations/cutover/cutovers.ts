@@ -122,6 +122,7 @@ export class Cutovers implements CutoversApi {
 
   async check(name: string, request: CutoverRequest): Promise<Readiness> {
     const { desired, topicConfigs, clock } = this.#context
+    const { signal } = this.#term
     const link = requireLink(this.#context, name)
     const unmirrored = this.#poll(link, request.selection)
     // The check of topics reports a failure.
@@ -140,6 +141,9 @@ export class Cutovers implements CutoversApi {
       cutover: desired.link(link.linkId)?.cutover,
     }
     const report = await checkReadiness(checked, request)
+    // The end of the term has aborted the checks, so their failures say nothing about the link. The caller retries.
+    if (signal.aborted)
+      throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node lost that role during the readiness check' })
     const message = runningCutoverText(desired.link(link.linkId)?.cutover)
     if (message === undefined) return report
     const inProgress = { name: 'cutover', status: 'FAILED' as const, findings: [finding('FAILED', name, message)] }
