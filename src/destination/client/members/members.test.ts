@@ -310,7 +310,7 @@ test('a node with the id of a live node, or with another key, is refused and get
   const first = await bench.join(1)
   const tenure = first.membership.tenureOf(topicId, 0)
   await rejects(bench.join(1), /the node at http:\/\/node-1 already has id 1/)
-  await rejects(bench.join(2, 'other'), /use the same lockstep.secret.key.file/)
+  await rejects(bench.join(2, 'other'), /group __lockstep_nodes have .*use the same lockstep.secret.key.file/)
   await bench.pass(2000)
   deepEqual([writableBy(first), first.membership.liveNodes()], [partitions, [1]])
   equal(first.membership.tenureOf(topicId, 0), tenure)

@@ -204,7 +204,7 @@ export class NodeGroup {
     const isAdmitted = assignment?.nodes.some(({ incarnation }) => incarnation === node.incarnation)
     if (!isAdmitted || assignment?.generation !== generationId) {
       await this.#leave()
-      throw new Refused(exclusionReason(assignment, node))
+      throw new Refused(exclusionReason(assignment, node, this.#groupId))
     }
     this.#assignment = assignment
     this.#assignedMemberId = memberId
@@ -284,9 +284,9 @@ export class NodeGroup {
   }
 }
 
-function exclusionReason(assignment: Assignment | undefined, { nodeId }: GroupNode): string {
+function exclusionReason(assignment: Assignment | undefined, { nodeId }: GroupNode, groupId: string): string {
   const twin = assignment?.nodes.find(other => other.nodeId === nodeId)
   return twin
     ? `the node at ${twin.restUrl} already has id ${nodeId}: give this node another REST address`
-    : `the other members of group ${groupPermission.name} have other secret keys: use the same lockstep.secret.key.file on all nodes`
+    : `the other members of group ${groupId} have other secret keys: use the same lockstep.secret.key.file on all nodes`
 }
