@@ -126,15 +126,14 @@ final class RehearsalProducer implements Runnable {
     }
 
     private void send(KafkaProducer<byte[], byte[]> opened, RehearsalLedger.Transaction transaction, List<Throwable> failures) {
-        JsonNode topic = plan.get("topics").get(random.nextInt(plan.get("topics").size()));
-        int partition = random.nextInt(topic.get(1).asInt());
+        TopicPartition target = nextPartition();
         int keys = plan.path("keys").asInt(0);
         String id = prefix + count++;
         String key = keys == 0 ? null : "key-" + random.nextInt(keys);
         byte[] value = key != null && random.nextInt(20) == 0 ? null : value();
         List<Header> headers = List.of(new RecordHeader("id", id.getBytes(StandardCharsets.UTF_8)));
         byte[] keyBytes = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
-        var record = new ProducerRecord<>(topic.get(0).asText(), partition, null, keyBytes, value, headers);
+        var record = new ProducerRecord<>(target.topic(), target.partition(), null, keyBytes, value, headers);
         opened.send(record, (place, error) -> {
             if (error == null) {
                 var at = new TopicPartition(place.topic(), place.partition());
@@ -144,6 +143,17 @@ final class RehearsalProducer implements Runnable {
                 failures.add(error);
             }
         });
+    }
+
+    /** Every partition gets a record before any gets a second one, so that no comparison is one of two empty logs. */
+    private TopicPartition nextPartition() {
+        long index = count;
+        for (JsonNode topic : plan.get("topics")) {
+            if (index < topic.get(1).asInt()) return new TopicPartition(topic.get(0).asText(), (int) index);
+            index -= topic.get(1).asInt();
+        }
+        JsonNode topic = plan.get("topics").get(random.nextInt(plan.get("topics").size()));
+        return new TopicPartition(topic.get(0).asText(), random.nextInt(topic.get(1).asInt()));
     }
 
     /** Printable, and half of it compresses well. */
