@@ -57,13 +57,18 @@ export class FrameBuffers {
    * Takes back what `take` gave, by any view of it. Nobody may read or write it any more. Does nothing with other
    * buffers.
    */
-  give(view: Buffer): void {
+  give(view: Uint8Array): void {
     const memory = view.buffer
     if (!this.#taken.delete(memory) || !(memory instanceof ArrayBuffer)) return
     this.#idle.push({ memory, stale: false })
     this.#idleBytes += memory.byteLength
     while (this.#idleBytes > this.#idleBytesMax) this.#drop(this.#idle.shift())
     this.#timer ??= this.#clock.after(IDLE_MS, () => this.#dropStale())
+  }
+
+  /** Lets `give` take memory that a worker thread has returned, because a transfer makes it another object. */
+  adopt(view: Uint8Array): void {
+    if (view.buffer.byteLength >= POOLED_BYTES_MIN) this.#taken.add(view.buffer)
   }
 
   #dropStale(): void {

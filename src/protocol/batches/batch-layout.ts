@@ -41,6 +41,12 @@ export const CODEC_MASK = 0x07
 
 const TWO_32 = 0x1_0000_0000
 
+/** As `readBigInt64BE`, which makes four bigints for each result. */
+export function int64At(buffer: Buffer, position: number): bigint {
+  const value = buffer.readInt32BE(position) * TWO_32 + buffer.readUInt32BE(position + 4)
+  return Number.isSafeInteger(value) ? BigInt(value) : buffer.readBigInt64BE(position)
+}
+
 /** Base offset of the batch at `position`. Throws BatchError 'invalid-header' for a negative one or one beyond 2^53. */
 export function baseOffsetAt(buffer: Buffer, position: number): number {
   const high = buffer.readInt32BE(position)
@@ -59,10 +65,8 @@ export const magicAt = (buffer: Buffer, position: number): number => buffer.read
 export const crcAt = (buffer: Buffer, position: number): number => buffer.readUInt32BE(position + at.crc)
 export const attributesAt = (buffer: Buffer, position: number): number => buffer.readInt16BE(position + at.attributes)
 export const recordCountAt = (buffer: Buffer, position: number): number => buffer.readInt32BE(position + at.recordCount)
-export const maxTimestampAt = (buffer: Buffer, position: number): bigint =>
-  buffer.readBigInt64BE(position + at.maxTimestamp)
-export const producerIdAt = (buffer: Buffer, position: number): bigint =>
-  buffer.readBigInt64BE(position + at.producerId)
+export const maxTimestampAt = (buffer: Buffer, position: number): bigint => int64At(buffer, position + at.maxTimestamp)
+export const producerIdAt = (buffer: Buffer, position: number): bigint => int64At(buffer, position + at.producerId)
 
 /** Last offset that the batch at `position` covers; the cleaner may have removed the record itself. */
 export const lastOffsetAt = (buffer: Buffer, position: number): number =>

@@ -1,8 +1,23 @@
 /** What a read_committed consumer sees of a Fetch response, as batches. Pure. */
 import { BatchCursor } from './batch-cursor.ts'
-import { type BatchHeader, compressionOf, hasProducerId, isControl, isTransactional } from './batch-header.ts'
-import { batchesIn, bytesOfBatch } from './batch-iteration.ts'
-import { at, attributeBit, producerIdAt } from './batch-layout.ts'
+import {
+  type BatchHeader,
+  compressionOf,
+  hasProducerId,
+  isControl,
+  isTransactional,
+  readBatchHeader,
+} from './batch-header.ts'
+import { bytesOfBatch, nextBatchPosition } from './batch-iteration.ts'
+import {
+  at,
+  attributeBit,
+  attributesAt,
+  baseOffsetAt,
+  lastOffsetAt,
+  producerIdAt,
+  recordCountAt,
+} from './batch-layout.ts'
 import { buildBatch } from './build-batch.ts'
 import { recordsOf } from './records-of.ts'
 import { computeCrc, verifyBatch } from './verify-batch.ts'
@@ -48,10 +63,15 @@ export function abortedBatchesOf(records: Buffer, listed: readonly AbortedTransa
 export function committedBatches(records: Buffer, aborted: ReadonlySet<number> = NONE, from = 0): Buffer {
   const parts: Buffer[] = []
   let [keptFrom, end] = [0, 0]
-  for (const header of batchesIn(records)) {
-    end = header.position + header.sizeBytes
-    const hasUnusedBelow = header.baseOffset < from && header.recordCount <= header.lastOffsetDelta
-    if (!hasUnusedBelow && !isTransactional(header) && !isControl(header)) continue
+  for (let next = nextBatchPosition(records, 0); next !== -1; next = nextBatchPosition(records, end)) {
+    const position = end
+    end = next
+    const baseOffset = baseOffsetAt(records, position)
+    const hasUnusedBelow =
+      baseOffset < from && recordCountAt(records, position) <= lastOffsetAt(records, position) - baseOffset
+    if (!hasUnusedBelow && !(attributesAt(records, position) & (attributeBit.transactional | attributeBit.control)))
+      continue
+    const header = readBatchHeader(records, position)
     // A new CRC must not cover up a damaged batch.
     verifyBatch(records, header)
     parts.push(records.subarray(keptFrom, header.position))

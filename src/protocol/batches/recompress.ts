@@ -2,12 +2,14 @@
 import { type BatchHeader, type Compression, compressionNames, compressionOf } from './batch-header.ts'
 import { batchesIn, recordBytesOf } from './batch-iteration.ts'
 import { at, HEADER_BYTES, LOG_OVERHEAD_BYTES } from './batch-layout.ts'
-import { type Codec, compress, decompressAll } from './compression/codecs.ts'
+import { type Codec, compressQuickly, decompressAll } from './compression/codecs.ts'
 import { repackRecords } from './repack-records.ts'
 
 export interface Recompression {
-  /** CreateTime batches without offset gaps. Their base offsets are ignored. */
-  readonly batches: Uint8Array<ArrayBuffer>
+  /** Starts with CreateTime batches without offset gaps, whose base offsets are ignored. The result overwrites them. */
+  readonly memory: Uint8Array
+  /** The size of those batches. */
+  readonly bytes: number
   readonly codec: Codec
   /** Before compression. A batch exceeds it only with its first record. */
   readonly batchBytesMax: number
@@ -15,15 +17,16 @@ export interface Recompression {
 
 /** What one call may decompress. */
 const PLAIN_BYTES_MAX = 8_000_000
-/** In a large batch, the lowest level compresses about as well as the default level does in a small one. */
-const LEVEL = 1
 
 /** Fresh memory would cost more than filling it. */
 let scratch = Buffer.alloc(0)
 
-/** The batches one after the other, in memory of their own. Undefined if the records are invalid, or too large. */
-export function recompress({ batches, codec, batchBytesMax }: Recompression): Buffer<ArrayBuffer> | undefined {
-  const source = Buffer.from(batches.buffer, batches.byteOffset, batches.length)
+/**
+ * The batches one after the other: in `memory` if they fit, or else in memory of their own. Undefined if the records
+ * are invalid, or too large.
+ */
+export function recompress({ memory, bytes, codec, batchBytesMax }: Recompression): Uint8Array | undefined {
+  const source = Buffer.from(memory.buffer, memory.byteOffset, bytes)
   const headers = [...batchesIn(source)]
   let used = 0
   const allocate = (bytes: number): Buffer => {
@@ -33,15 +36,23 @@ export function recompress({ batches, codec, batchBytesMax }: Recompression): Bu
   const sections = plainSections(source, headers)
   const plain = sections && repackRecords(headers, sections, { batchBytesMax, allocate })
   if (used > scratch.length) scratch = Buffer.allocUnsafeSlow(Math.min(2 * used, PLAIN_BYTES_MAX))
-  return plain && joined(plain.flatMap(batch => compressed(batch, codec)))
+  if (!plain) return undefined
+  const parts = plain.flatMap(batch => compressed(batch, codec))
+  const size = sizeOf(parts)
+  // Node's shared pool cannot be transferred to another thread.
+  return joinInto(size <= memory.length ? memory : Buffer.allocUnsafeSlow(size), parts)
 }
 
-/** Unlike `Buffer.concat`, it never uses Node's shared pool, which cannot be transferred to a thread. */
-export function joined(parts: readonly Buffer[]): Buffer<ArrayBuffer> {
-  const whole = Buffer.allocUnsafeSlow(parts.reduce((sum, { length }) => sum + length, 0))
+export const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, { length }) => sum + length, 0)
+
+/** Returns the part of `target` that it has filled. */
+export function joinInto(target: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
   let end = 0
-  for (const part of parts) end += part.copy(whole, end)
-  return whole
+  for (const part of parts) {
+    target.set(part, end)
+    end += part.length
+  }
+  return target.subarray(0, end)
 }
 
 function plainSections(source: Buffer, headers: readonly BatchHeader[]): Buffer[] | undefined {
@@ -55,7 +66,7 @@ function plainSections(source: Buffer, headers: readonly BatchHeader[]): Buffer[
   try {
     return runs.flatMap(({ codec, sections }) => {
       const plain = codec === 'none' ? sections : decompressAll(codec, sections, bytesLeft)
-      for (const { length } of plain) bytesLeft -= length
+      bytesLeft -= sizeOf(plain)
       return plain
     })
   } catch {
@@ -65,7 +76,7 @@ function plainSections(source: Buffer, headers: readonly BatchHeader[]): Buffer[
 
 /** The parts of a batch. One that the codec would enlarge stays uncompressed. */
 function compressed(plain: Buffer, codec: Codec): Buffer[] {
-  const records = compress(codec, plain.subarray(HEADER_BYTES), LEVEL)
+  const records = compressQuickly(codec, plain.subarray(HEADER_BYTES))
   if (HEADER_BYTES + records.length >= plain.length) return [plain]
   plain.writeInt32BE(HEADER_BYTES + records.length - LOG_OVERHEAD_BYTES, at.batchLength)
   plain.writeInt16BE(compressionNames.indexOf(codec), at.attributes)

@@ -4,8 +4,9 @@ import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { sleep } from '../../../core/clock.ts'
 import { ManualClock } from '../../../core/fakes/manual-clock.ts'
-import type { Compression } from '../../../protocol/batches/batch-header.ts'
+import { type Compression, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
+import { recordsOf } from '../../../protocol/batches/records-of.ts'
 import type { BatchWrite } from '../records/plan-writes.ts'
 import { BatchMerger } from './batch-merger.ts'
 
@@ -73,4 +74,21 @@ test('the memory of a merged batch is reused only after a successful write', asy
   notEqual(during, first)
   equal(await memoryOf(() => Promise.reject(new Error('the connection was lost'))), first)
   notEqual(await memoryOf(async () => {}), first)
+})
+
+test('memory that has been at a thread is used again, and holds the right records each time', async t => {
+  const merger = new BatchMerger(new ManualClock())
+  t.after(() => merger.close())
+  const valuesOf = ({ bytes }: BatchWrite) =>
+    recordsOf(bytes, readBatchHeader(bytes, 0)).map(({ value }) => Buffer.from(value ?? []))
+  const allocations = t.mock.method(Buffer, 'allocUnsafeSlow')
+  for (let round = 0; round < 3; round++) {
+    const run = runOf(20, 'lz4', 8000)
+    const values: Buffer[] = []
+    await merger.send(run, options, async batches => {
+      for await (const batch of batches) values.push(...valuesOf(batch))
+    })
+    deepEqual(values, run.flatMap(valuesOf))
+  }
+  equal(allocations.mock.calls.filter(({ arguments: [bytes] }) => bytes > 160_000).length, 1)
 })

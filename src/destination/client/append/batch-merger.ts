@@ -5,7 +5,7 @@
  */
 import { ByteBudget } from '../../../core/byte-budget.ts'
 import type { Clock } from '../../../core/clock.ts'
-import { FrameBuffers, POOLED_BYTES_MIN } from '../../../network/frame-buffers.ts'
+import { FrameBuffers } from '../../../network/frame-buffers.ts'
 import {
   BACKLOG_BATCHES_MIN,
   type Fillers,
@@ -16,7 +16,7 @@ import {
   mergeWrites,
 } from '../records/merge-writes.ts'
 import type { BatchWrite } from '../records/plan-writes.ts'
-import { RecompressionThreads } from './recompression.ts'
+import { INLINE_BYTES_MAX, RecompressionThreads } from './recompression.ts'
 
 const IDLE_BUFFER_BYTES_MAX = 32 * 1024 * 1024
 /** Bounds the copies that wait for a thread. */
@@ -33,7 +33,7 @@ const SAMPLE_AGE_MS_MAX = 30_000
 
 export class BatchMerger {
   readonly #clock: Clock
-  /** Fresh memory would cost more than the merging. */
+  /** Fresh memory would cost more than the merging, because it makes V8 collect the whole heap. */
   readonly #buffers: FrameBuffers
   readonly #merges = new ByteBudget(MERGES_MAX)
   readonly #threads: RecompressionThreads
@@ -58,15 +58,23 @@ export class BatchMerger {
     options: MergeOptions,
     produce: (batches: AsyncIterable<BatchWrite>, count: number) => Promise<void>,
   ): Promise<void> {
-    const taken: Buffer[] = []
+    const taken: Uint8Array[] = []
     const tools: MergeTools = {
       allocate: bytes => {
-        if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafe(bytes)
+        if (bytes <= INLINE_BYTES_MAX) return Buffer.allocUnsafe(bytes)
         const buffer = this.#buffers.take(bytes)
         taken.push(buffer)
         return buffer
       },
-      recompress: request => this.#threads.run(request),
+      recompress: async request => {
+        const batches = await this.#threads.run(request)
+        // The memory that went to a thread is empty now, and has come back as that of the result.
+        if (batches && request.memory.length === 0) {
+          this.#buffers.adopt(batches)
+          taken.push(batches)
+        }
+        return batches
+      },
     }
     const { batchMs, atMs } = this.#measured
     const isSlow = batchMs >= SLOW_BATCH_MS && this.#clock.monotonicMs() - atMs < SAMPLE_AGE_MS_MAX
@@ -79,7 +87,7 @@ export class BatchMerger {
     const isMostlyUnmerged = 2 * steps.length > run.length
     await (isMostlyUnmerged && steps.length >= BACKLOG_BATCHES_MIN ? this.#timed(steps.length, send) : send())
     // After an error the memory is not reused, because a socket could still be reading it.
-    for (const buffer of taken) this.#buffers.give(buffer)
+    for (const buffer of taken) if (buffer.length > 0) this.#buffers.give(buffer)
   }
 
   close(): void {

@@ -4,5 +4,5 @@ import { type Recompression, recompress } from '../../../protocol/batches/recomp
 
 parentPort?.on('message', (request: Recompression) => {
   const batches = recompress(request)
-  parentPort?.postMessage(batches, batches ? [batches.buffer] : [])
+  parentPort?.postMessage(batches, batches ? [batches.buffer as ArrayBuffer] : [])
 })

@@ -15,7 +15,7 @@ interface Thread {
 
 const THREADS_MAX = Math.max(1, Math.min(4, availableParallelism() - 1))
 /** Live traffic stays below this, and should not wait for a thread. */
-const INLINE_BYTES_MAX = 32 * 1024
+export const INLINE_BYTES_MAX = 32 * 1024
 const IDLE_MS = 30_000
 
 export class RecompressionThreads {
@@ -26,21 +26,21 @@ export class RecompressionThreads {
     this.#clock = clock
   }
 
-  /** As `recompress`, but it takes the request's memory away. Also undefined if the thread has failed. */
-  async run(request: Recompression): Promise<Buffer | undefined> {
-    if (request.batches.length <= INLINE_BYTES_MAX) return recompress(request)
+  /** As `recompress`, but a thread takes the request's memory away. Also undefined if the thread has failed. */
+  async run(request: Recompression): Promise<Uint8Array | undefined> {
+    if (request.bytes <= INLINE_BYTES_MAX) return recompress(request)
     const thread = this.#leastBusy()
     const { worker, waiting } = thread
     thread.idleTimer?.cancel()
     worker.ref()
-    worker.postMessage(request, [request.batches.buffer])
+    worker.postMessage(request, [request.memory.buffer as ArrayBuffer])
     const batches = await new Promise<Uint8Array | undefined>(resolve => waiting.push(resolve))
     if (waiting.length === 0) {
       worker.unref()
       thread.idleTimer?.cancel()
       if (this.#threads.has(thread)) thread.idleTimer = this.#clock.after(IDLE_MS, () => this.#end(thread))
     }
-    return batches && Buffer.from(batches.buffer, batches.byteOffset, batches.length)
+    return batches
   }
 
   close(): void {

@@ -3,7 +3,7 @@ import { type Compression, compressionOf, readBatchHeader } from '../../../proto
 import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
 import { attributesAt, HEADER_BYTES, maxTimestampAt, recordCountAt } from '../../../protocol/batches/batch-layout.ts'
 import type { Codec } from '../../../protocol/batches/compression/codecs.ts'
-import { joined, type Recompression } from '../../../protocol/batches/recompress.ts'
+import { joinInto, type Recompression, sizeOf } from '../../../protocol/batches/recompress.ts'
 import { repackedBytesMax, repackRecords } from '../../../protocol/batches/repack-records.ts'
 import { type BatchWrite, planWrites } from './plan-writes.ts'
 
@@ -26,9 +26,8 @@ export interface MergeOptions {
 }
 
 export interface MergeTools {
-  /** Provides the memory of uncompressed batches. */
   allocate(bytes: number): Buffer
-  recompress(request: Recompression): Promise<Buffer | undefined> | Buffer | undefined
+  recompress(request: Recompression): Promise<Uint8Array | undefined> | Uint8Array | undefined
 }
 
 /**
@@ -38,6 +37,8 @@ export interface MergeTools {
 const MERGED_BYTES_MAX = 1_000_000
 /** The compression ratio that is assumed when batches are grouped. */
 const EXPANSION = 4
+/** Recompressed batches seldom grow by more. */
+const GROWTH = 1.1
 
 /** A shorter run of batches does not come from a backlog. */
 export const BACKLOG_BATCHES_MIN = 8
@@ -133,15 +134,20 @@ async function mergedBatches(
   options: MergeOptions,
   tools: MergeTools,
 ): Promise<Buffer[] | undefined> {
-  const headers = writes.map(({ bytes }) => readBatchHeader(bytes, 0))
+  const parts = writes.map(({ bytes }) => bytes)
   const batchBytesMax = Math.min(MERGED_BYTES_MAX, options.batchBytesMax)
-  const codec = headers.map(compressionOf).find(name => name !== 'none')
-  if (!codec) {
-    const sections = writes.map(({ bytes }) => bytes.subarray(HEADER_BYTES))
+  const compressed = writes.find(write => codecOf(write) !== 'none')
+  const codec = compressed ? codecOf(compressed) : 'none'
+  if (codec === 'none') {
+    const headers = parts.map(bytes => readBatchHeader(bytes, 0))
+    const sections = parts.map(bytes => bytes.subarray(HEADER_BYTES))
     return repackRecords(headers, sections, { batchBytesMax, allocate: tools.allocate })
   }
-  const request = { batches: joined(writes.map(({ bytes }) => bytes)), codec: options.codec ?? codec, batchBytesMax }
-  const merged = await tools.recompress(request)
+  const bytes = sizeOf(parts)
+  const memory = tools.allocate(Math.ceil(bytes * GROWTH))
+  joinInto(memory, parts)
+  const result = await tools.recompress({ memory, bytes, codec: options.codec ?? codec, batchBytesMax })
+  const merged = result && Buffer.from(result.buffer, result.byteOffset, result.length)
   const batches = merged && [...batchesIn(merged)].map(header => bytesOfBatch(merged, header))
   // A large record may fit only as its producer has compressed it.
   return batches?.every(({ length }) => length <= options.batchBytesMax) ? batches : undefined

@@ -38,6 +38,16 @@ const codecs: Record<Codec, CodecFunctions> = {
 export const compress = (compression: Codec, bytes: Buffer, level?: number): Buffer =>
   codecs[compression].compress(bytes, level)
 
+/** A table that fits the processor's first cache, at the cost of about 2% in size. */
+const QUICK_ZSTD = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_hashLog]: 12 }
+
+/** For large batches, in which the lowest level compresses about as well as the default level does in small ones. */
+export function compressQuickly(compression: Codec, bytes: Buffer): Buffer {
+  if (compression !== 'zstd') return compress(compression, bytes, 1)
+  // With room for the worst case, zstd reads its input in place.
+  return zstdCompressSync(bytes, { params: QUICK_ZSTD, chunkSize: bytes.length + (bytes.length >> 7) + 1024 })
+}
+
 /**
  * Decompresses a record section to at most `bytesMax` bytes. Throws BatchError 'too-large' or 'decompression-failed'.
  */

@@ -21,6 +21,8 @@ const STORED = 0x8000_0000
 const BLOCK_BYTES = 64 * 1024
 /** LZ4 cannot expand more. */
 const EXPANSION_MAX = 255
+/** Holds a block while the library reads it. */
+const scratch = Buffer.allocUnsafeSlow(4 + BLOCK_BYTES)
 
 /** Frame of independent 64 KiB blocks without checksums or content size, as Kafka's Java producer writes. */
 export function compressLz4(bytes: Buffer): Buffer {
@@ -119,7 +121,8 @@ function decompressBlock(block: Block, frame: Frame, bytesLeft: number): Buffer 
   // The size in front is an upper bound to the library: it allocates that much and cuts to what the block holds.
   // Without the expansion limit many tiny blocks would each allocate the frame's block maximum.
   const blockMax = Math.min(frame.blockBytesMax, EXPANSION_MAX * block.bytes.length)
-  const sized = Buffer.allocUnsafe(4 + block.bytes.length)
+  const size = 4 + block.bytes.length
+  const sized = size <= scratch.length ? scratch.subarray(0, size) : Buffer.allocUnsafe(size)
   sized.writeUInt32LE(Math.min(blockMax, bytesLeft))
   block.bytes.copy(sized, 4)
   try {
