@@ -3,6 +3,7 @@
  * `--client` selects client mode instead of joined mode, and `--only` a comma-separated list of operations.
  */
 
+import { randomInt } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -10,7 +11,6 @@ import { seededRandom } from '../src/core/fakes/seeded-random.ts'
 import { type Column, columnNamed, MATRICES, nameOf, samplePairs, withRows } from '../test/support/degraded/matrices.ts'
 import { runColumns } from '../test/support/degraded/round.ts'
 import type { Site } from '../test/support/degraded/site.ts'
-import { chosenSeed } from '../test/support/scenarios/chance.ts'
 
 const { values, positionals } = parseArgs({
   options: {
@@ -21,7 +21,7 @@ const { values, positionals } = parseArgs({
   },
   allowPositionals: true,
 })
-const seed = chosenSeed()
+const seed = Number(process.env['LOCKSTEP_SEED'] ?? randomInt(2 ** 31))
 const whole = MATRICES[values.client ? 'client' : 'joined']
 const matrix = values.only === undefined ? whole : withRows(whole, values.only)
 const singles = matrix.conditions.map(condition => [condition])

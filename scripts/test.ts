@@ -2,6 +2,7 @@
  * The one test runner, called by `npm test` and `npm run check`: static checks, unit tests, then suites, with one
  * closing summary.
  */
+import { randomInt } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { run } from 'node:test'
@@ -84,6 +85,10 @@ const totals = { tests: 0, suites: 0, passed: 0, failed: 0, cancelled: 0, skippe
 const reporter = new spec()
 reporter.pipe(process.stdout)
 
+if (values.long) {
+  process.env['LOCKSTEP_SEED'] ??= String(randomInt(2 ** 30))
+  diagnostic(`LOCKSTEP_SEED=${process.env['LOCKSTEP_SEED']}`)
+}
 if (group !== undefined) diagnostic(`this run rotates in ${describeGroup(group)}`)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
 // The unit tests use one core, and take about as long as the quick set. Other runs need both cores for their brokers.
