@@ -3,7 +3,7 @@
  * to the link coordinator. Made by the start of a joined node.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { openSecretKeyBox } from '../secret-key-box.ts'
+import { openSecretKeyBox, type SecretKeyBox } from '../secret-key-box.ts'
 import type { NodeSettings } from '../settings.ts'
 
 export class NodeSignatures {
@@ -37,6 +37,9 @@ export async function nodeSignatures({
   const secrets = await openSecretKeyBox({ file, directory })
   return {
     ofRequests: new NodeSignatures(secrets.derivedKeys('requests between nodes')),
-    ofProposals: new NodeSignatures(secrets.derivedKeys('proposals to the link coordinator')),
+    ofProposals: proposalSignatures(secrets),
   }
 }
+
+export const proposalSignatures = (secrets: SecretKeyBox): NodeSignatures =>
+  new NodeSignatures(secrets.derivedKeys('proposals to the link coordinator'))

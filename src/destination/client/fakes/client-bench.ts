@@ -17,31 +17,12 @@ import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
 import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
 import { type ClientDestination, type ClientDestinationOptions, openClientDestination } from '../client-destination.ts'
-import type { Membership, Store } from '../members/members.ts'
 import { clientStateTopicName } from '../members/names.ts'
+import { soleMembers } from '../members/sole-members.ts'
 
 type Interception = (response: never, brokerId: number, request: never) => unknown
 
 const brokers = [1, 2].map(id => ({ id, host: `broker-${id}.invalid`, port: 9092, rack: null }))
-
-/** The only node of its group. */
-const soleMembership = (): Membership => ({
-  nodeId: 7,
-  leaseMs: 100,
-  ownerOf: () => 7,
-  owns: () => true,
-  tenureOf: () => ({ id: 1, isClean: true, sinceMs: 0 }),
-  hasLease: () => true,
-  leaseFault: () => undefined,
-  onChanged: () => () => {},
-  onDrain: () => () => {},
-  refusal: () => undefined,
-  kafkaBrokers: () => brokers,
-  liveNodes: () => [7],
-  restUrlOf: () => undefined,
-  coordinatorId: () => 7,
-  leadingNodes: () => [7],
-})
 
 export class ClientBench {
   readonly node: TestNode
@@ -81,16 +62,11 @@ export class ClientBench {
   /** Every adapter of a bench has the same store, as the nodes of a cluster have. */
   async open(options: Partial<ClientDestinationOptions> = {}): Promise<ClientDestination> {
     const client = this.#client()
-    const store: Store = {
-      get: key => this.stored.get(key),
-      keys: prefix => [...this.stored.keys()].filter(key => key.startsWith(prefix)),
-      put: async (key, value) => void (value ? this.stored.set(key, value) : this.stored.delete(key)),
-      refresh: async () => {},
-    }
+    const { membership, store } = soleMembers(() => brokers, 0, this.stored)
     const destination = await openClientDestination({
       client,
       members: {
-        membership: { ...soleMembership(), hasLease: () => this.hasLease },
+        membership: { ...membership, leaseMs: 100, hasLease: () => this.hasLease },
         store,
         stateLog: { leadership: this.leadership },
       },

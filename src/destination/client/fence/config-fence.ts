@@ -34,7 +34,7 @@ const requiredConfigs: Configs = new Map([
 ])
 
 /** Under a limit, a broker rejects some timestamps, which fails the mirror but does not damage it. */
-const timestampLimits: Configs = new Map([
+export const timestampLimits: Configs = new Map([
   ['message.timestamp.before.max.ms', UNLIMITED],
   ['message.timestamp.after.max.ms', UNLIMITED],
   ['message.timestamp.difference.max.ms', UNLIMITED],

@@ -72,6 +72,11 @@ export class SignedState {
     return this.#isLoaded && !this.#isInDoubt ? this.#unsigned.size : 0
   }
 
+  /** Why this node may not write the state. */
+  get refusal(): string | undefined {
+    return this.#isInDoubt ? IN_DOUBT : undefined
+  }
+
   /** Takes a committed batch. If `apply` throws, the same batch can be taken again. */
   take(records: readonly StateRecord[], offset: number): void {
     const signature = this.#signatureOf(records)

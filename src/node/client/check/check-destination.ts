@@ -13,6 +13,7 @@ import {
   stateTransactionalId,
 } from '../../../destination/client/members/names.ts'
 import { missingPermission } from '../../../metadata/missing-permission.ts'
+import { proposalSignatures } from '../../calls/node-signatures.ts'
 import { openSecretKeyBox } from '../../secret-key-box.ts'
 import type { NodeSettings } from '../../settings.ts'
 import { SettingsError } from '../../settings-error.ts'
@@ -27,7 +28,7 @@ import {
   operationsOf,
   permissionText,
 } from './missing-permissions.ts'
-import { missingSecretKey } from './missing-secret-key.ts'
+import { stateRefusal } from './state-refusal.ts'
 import { tryMirroring } from './try-mirroring.ts'
 
 const OWN_TOPIC = ['CREATE', 'READ', 'WRITE', 'DESCRIBE_CONFIGS'] as const
@@ -48,7 +49,8 @@ export async function checkDestination(settings: NodeSettings, mode: ClientModeS
     await checkBrokers(client, report)
     await checkPermissions(client, mode, report)
     // Without its brokers or permissions, the state topic cannot be read.
-    if (report.problems.length === 0) await checkSecretKey({ ...environment, client }, settings, report)
+    if (report.problems.length === 0)
+      await checkSecretKey({ ...environment, client }, { ...settings, client: mode }, report)
     await checkAuthorizer(client, report)
     await tryMirroring({ ...environment, client }, mode, report)
   } catch (error) {
@@ -89,11 +91,15 @@ async function checkPermissions(
 
 async function checkSecretKey(
   environment: Environment,
-  { secretKeyFile: file, dataDirectory: directory }: NodeSettings,
+  {
+    secretKeyFile: file,
+    dataDirectory: directory,
+    client: { unsignedPolicy },
+  }: NodeSettings & { readonly client: ClientModeSettings },
   { problems }: DestinationReport,
 ): Promise<void> {
   const problem = await openSecretKeyBox({ file, directory })
-    .then(secrets => missingSecretKey(environment, secrets))
+    .then(secrets => stateRefusal(environment, secrets, { signatures: proposalSignatures(secrets), unsignedPolicy }))
     .catch(error => `the secret key cannot be compared with the link state: ${messageOf(error)}`)
   if (problem !== undefined) problems.push(problem)
 }

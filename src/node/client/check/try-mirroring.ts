@@ -9,10 +9,12 @@ import type { FillPolicy } from '../../../destination/client/append/writer-ports
 import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
 import { readClusterFacts } from '../../../destination/client/cache/cluster-facts.ts'
 import { type ClientDestination, openClientDestination } from '../../../destination/client/client-destination.ts'
+import { timestampLimits } from '../../../destination/client/fence/config-fence.ts'
 import { DELETE_THEM } from '../../../destination/client/fence/fence-rules.ts'
 import type { Environment } from '../../../destination/client/members/environment.ts'
 import type { MemberNames } from '../../../destination/client/members/names.ts'
 import { memberTopics, openMembers } from '../../../destination/client/members/open-members.ts'
+import { soleMembers } from '../../../destination/client/members/sole-members.ts'
 import { missingPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { NodeSignatures } from '../../calls/node-signatures.ts'
@@ -21,7 +23,6 @@ import type { DestinationReport } from './destination-report.ts'
 import { missingOnGroup, missingOnTopic, missingOnTransactionalId, permissionText } from './missing-permissions.ts'
 import { probeRetries } from './retry-probe.ts'
 import { ScratchMirror } from './scratch-mirror.ts'
-import { soleMembers } from './sole-members.ts'
 
 type ClientEnvironment = Environment & { readonly client: KafkaClient }
 
@@ -36,11 +37,6 @@ type Filling = Exclude<FillPolicy['gaps'], 'none'>
 
 const SCRATCH_TOPIC = ['CREATE', 'READ', 'WRITE', 'ALTER_CONFIGS', 'DELETE'] as const
 const GAP_FILL = 'lockstep.client.gap.fill'
-const TIMESTAMP_LIMITS = [
-  'message.timestamp.before.max.ms',
-  'message.timestamp.after.max.ms',
-  'message.timestamp.difference.max.ms',
-]
 
 export async function tryMirroring(
   base: ClientEnvironment,
@@ -115,7 +111,7 @@ async function withMirror(
     openClientDestination({
       ...environment,
       ...mode,
-      members: soleMembers(environment.client),
+      members: soleMembers(() => environment.client.pool.brokers, environment.clock.monotonicMs()),
       referenceTopic: environment.names.stateTopic,
       appender: { ...mode.appender, fillPolicy: { gaps, tombstones: false } },
       finishAt: () => Promise.reject(new Error('the check has no other node')),
@@ -147,7 +143,7 @@ async function tryMirror(trial: Trial, mirror: ScratchMirror, destination: Clien
     await step('a mirror cannot be made read-only', () => mirror.grantWriter())
     facts.push('The nodes can create the ACLs of the write fence.')
   }
-  for (const key of TIMESTAMP_LIMITS) {
+  for (const key of timestampLimits.keys()) {
     const limit = Number(destination.topicConfig(mirror.topicId, key)?.value)
     if (limit < Number.MAX_SAFE_INTEGER)
       warnings.push(`${key} cannot be raised above ${limit}, so a record beyond that limit fails its mirror`)

@@ -18,7 +18,7 @@ export interface BenchNode extends Members {
 const STEP_MS = 50
 const WAIT_MS_MAX = 120_000
 
-function signaturesOf(key: string): ProposalSignatures {
+export function signaturesOf(key: string): ProposalSignatures {
   const sign = (bytes: Buffer): Buffer => createHmac('sha256', key).update(bytes).digest()
   return { sign, isGenuine: (bytes, signature) => sign(bytes).equals(signature) }
 }

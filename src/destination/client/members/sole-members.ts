@@ -1,13 +1,16 @@
 /** The members of a scratch mirror: one node that owns everything, with a store in memory. */
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import type { ClientDestinationOptions } from '../../../destination/client/client-destination.ts'
+import type { ClientDestinationOptions } from '../client-destination.ts'
+import type { Membership } from './members.ts'
 
 const NODE_ID = 0
 const LEASE_MS = 7000
 
-export function soleMembers(client: KafkaClient): ClientDestinationOptions['members'] {
-  const stored = new Map<string, Buffer>()
-  const tenure = { id: 1, isClean: true, sinceMs: client.options.clock.monotonicMs() }
+export function soleMembers(
+  kafkaBrokers: Membership['kafkaBrokers'],
+  sinceMs: number,
+  stored = new Map<string, Buffer>(),
+): ClientDestinationOptions['members'] {
+  const tenure = { id: 1, isClean: true, sinceMs }
   return {
     membership: {
       nodeId: NODE_ID,
@@ -20,7 +23,7 @@ export function soleMembers(client: KafkaClient): ClientDestinationOptions['memb
       onChanged: () => () => {},
       onDrain: () => () => {},
       refusal: () => undefined,
-      kafkaBrokers: () => client.pool.brokers,
+      kafkaBrokers,
       liveNodes: () => [NODE_ID],
       restUrlOf: () => undefined,
       coordinatorId: () => NODE_ID,
