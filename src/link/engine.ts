@@ -121,6 +121,7 @@ export class Engine implements api.LinkEngine {
       incidents: new IncidentCounts(),
       chains: new KnownChains(),
       heldTopicIds: new Set(),
+      linkDeletions: new Map(),
       logger: logger.child({ component: 'link' }),
       operations: new KeyedQueues(),
       createDiscovered: (linkId, discovered, signal) =>

@@ -12,6 +12,8 @@ import type { LinkRuntime } from './link-runtime.ts'
 
 export interface OperationContext extends EngineParts {
   runtime(linkId: LinkRecord['linkId']): LinkRuntime | undefined
+  /** The deletions in flight, by link. The reconciler may begin one whose warnings a request is waiting for. */
+  readonly linkDeletions: Map<LinkRecord['linkId'], Promise<string[]>>
   /** Resolves when one reconciler round has applied the current records. */
   reconcile(): Promise<void>
   /**

@@ -24,7 +24,8 @@ import { deletionWarnings, endRetryWindows, isInRetryWindow } from '../stop/retr
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
-type Context = StopContext & Pick<OperationContext, 'journal' | 'operations' | 'incidents' | 'chains' | 'reconcile'>
+type Context = StopContext &
+  Pick<OperationContext, 'journal' | 'operations' | 'incidents' | 'chains' | 'reconcile' | 'linkDeletions'>
 
 export async function deleteLink(
   context: Context,
@@ -132,8 +133,7 @@ export function finishLinkDeletion(
   linkId: LinkRecord['linkId'],
   { mayLeaveLocks = true } = {},
 ): Promise<string[]> {
-  const running = deletions.get(context.operations) ?? new Map<string, Promise<string[]>>()
-  deletions.set(context.operations, running)
+  const running = context.linkDeletions
   const attempt = (): Promise<string[]> => runDeletion(context, linkId, mayLeaveLocks)
   const shared = running.get(linkId)
   if (shared) return shared.catch(attempt)
@@ -141,9 +141,6 @@ export function finishLinkDeletion(
   running.set(linkId, own)
   return own
 }
-
-/** By engine and link. The reconciler sees the intent before the request continues, and would get its warnings. */
-const deletions = new WeakMap<Context['operations'], Map<string, Promise<string[]>>>()
 
 async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLeaveLocks: boolean): Promise<string[]> {
   await context.journal.certain()
