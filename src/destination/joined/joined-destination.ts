@@ -180,6 +180,11 @@ export class JoinedDestination extends ClusterDestination implements Destination
     return { ...result, message: explainFenceRefusal(result.message, fence.configsOf(new Map())) }
   }
 
+  async refusalWithoutFence(request: Parameters<ClusterDestination['createTopic']>[0]): Promise<string | undefined> {
+    const result = await super.createTopic(request, { validateOnly: true })
+    return !result.ok && result.reason === 'invalid' ? result.message : undefined
+  }
+
   /** Undefined while the feature `share.version` is off. */
   get shareGroups(): Destination['shareGroups'] {
     const { controller, groups } = this.#options

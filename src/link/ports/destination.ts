@@ -103,6 +103,11 @@ export interface DestinationAdmin {
     },
     options: { validateOnly: boolean },
   ): Promise<CreateTopicResult>
+  /**
+   * Why the cluster would refuse this topic without a write fence. Absent if `createTopic` refuses it then too.
+   * Changes nothing.
+   */
+  refusalWithoutFence?(request: Parameters<DestinationAdmin['createTopic']>[0]): Promise<string | undefined>
   /** Grows the topic to `count` partitions, and resolves when it has them. Idempotent. */
   createPartitions(topicId: Uuid, count: number): Promise<void>
   /** Sets overrides, or with null removes them; other keys stay. Rejects with the reason, having changed nothing. */

@@ -12,7 +12,7 @@ import { nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
 import { nameOwner } from '../../remote/topics/topic-facts.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
-import { validateCreation } from '../mirrors/create-mirror.ts'
+import { tryCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
@@ -71,10 +71,10 @@ async function checkAtSource(
         const { creation } = await planMirror(context, { link, configs, source, status, mirrorTopic }, mirror)
         // A controller checks neither configs nor replicas under a name that is still taken.
         const freeName = isReplaced ? `${mirrorTopic.slice(0, 230)}-replacement` : mirrorTopic
-        await validateCreation(context, { ...creation, mirrorTopic: freeName })
+        const refusals = await tryCreation(context, { ...creation, mirrorTopic: freeName })
         return {
           error: null,
-          preview: await previewMirror(context, { link, source }, creation, { validateOnly: true }),
+          preview: [...(await previewMirror(context, { link, source }, creation, { validateOnly: true })), ...refusals],
         }
       } catch (error) {
         if (error instanceof OperationalError) return { error: error.message, preview: [] }

@@ -7,7 +7,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import type { CreateTopicFailure, DestinationTopic, FenceAcl } from '../../ports/index.ts'
+import { type CreateTopicFailure, type DestinationTopic, type FenceAcl, REFUSAL_REMEDY } from '../../ports/index.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import { autoCreateConditions, isBlocker, nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
@@ -61,8 +61,8 @@ export async function createMirror(
     const { configs } = runtime
     const plan = await planMirror(context, { link, configs, source, status, mirrorTopic }, subject.request)
     const previewed = await previewMirror(context, { link, source }, plan.creation, options)
-    if (options.validateOnly) await validateCreation(context, plan.creation)
-    else await createPlanned(context, plan)
+    if (options.validateOnly) return [...previewed, ...plan.warnings, ...(await tryCreation(context, plan.creation))]
+    await createPlanned(context, plan)
     return [...previewed, ...plan.warnings]
   })
   // Reconcile outside the queue. A link that reconnects waits for its tasks, and a task may wait for this queue.
@@ -125,6 +125,17 @@ const topicRequest = (creation: MirrorCreationRecord) => ({
 export async function validateCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
   const result = await context.admin().createTopic(topicRequest(creation), { validateOnly: true })
   if (!result.ok) throw creationError(creation.mirrorTopic, result)
+}
+
+/** As `validateCreation`, and resolves to a warning if the topic could not have the source's configs after a stop. */
+export async function tryCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<string[]> {
+  await validateCreation(context, creation)
+  const refusal = await context.admin().refusalWithoutFence?.(topicRequest(creation))
+  if (refusal === undefined) return []
+  return [
+    `The destination refuses a config of the source topic "${creation.sourceTopic}" (${refusal}), so its mirror ` +
+      `would stop with the nearest accepted value. ${REFUSAL_REMEDY}`,
+  ]
 }
 
 /** Runs in the link's queue. Otherwise an intent could be recorded after the link's deletion. */
