@@ -7,6 +7,7 @@ import { stateTopicName } from '../destination/state-topic.ts'
 import { LinkConfigs } from '../link/config/link-configs.ts'
 import { copiedTopicConfigsOf } from '../link/config/topic-rules.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
+import { keptFenceAcls } from '../link/tasks/acls/fence-acls.ts'
 import { AclPermission, aclKey } from '../metadata/acl.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { HostCluster, HostTopic } from './host-cluster.ts'
@@ -74,6 +75,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
         mirror,
         configs,
         acls,
+        keptAcls: mirror && keptFenceAcls(state, mirror),
         brokerIds: cluster.brokerIds,
         keepRetention: request.keepRetention || (mirror?.stopping?.keepsRetention ?? linkKeepsRetention ?? false),
         syncedConfigs: link && copiedTopicConfigsOf(link.configs),

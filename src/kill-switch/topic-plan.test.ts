@@ -114,3 +114,12 @@ test('the bytes at risk are those beyond the stricter of the two limits', () => 
   equal(bytesAtRisk(extent, { retentionMs: 5, retentionBytes: 400 }), 600)
   equal(bytesAtRisk({ ...extent, keptOffset: 100 }, { retentionMs: 5, retentionBytes: 4000 }), 0)
 })
+
+test("a DENY that is also the operator's stays, with a warning", () => {
+  const acls = new Set([aclKey(denyWrite('orders'))])
+  deepEqual(plan({ acls })?.acls, [denyWrite('orders')])
+  const kept = plan({ acls, keptAcls: ['deny'] })
+  deepEqual(kept?.acls, [])
+  match(String(kept?.warnings), /"orders" keeps a DENY WRITE/)
+  equal(plan({ acls, keptAcls: ['deny'], configs: new Map() }), undefined)
+})

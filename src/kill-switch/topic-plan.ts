@@ -1,6 +1,7 @@
 /** Decides what the kill switch does to one topic. Pure. */
 import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
 import { parsePlan } from '../destination/joined/hand-over-plan.ts'
+import type { FenceAcl } from '../link/ports/index.ts'
 import type { MirrorRecord } from '../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../link/state/records/mirror-topic-state.ts'
 import { type AclEntry, aclKey } from '../metadata/acl.ts'
@@ -14,6 +15,8 @@ export interface TopicFacts {
   readonly brokerIds: readonly number[]
   /** The `aclKey` of every ACL that may belong to a write fence. */
   readonly acls: ReadonlySet<string>
+  /** The entries that are also an operator's or synced. */
+  readonly keptAcls?: readonly FenceAcl[] | undefined
   readonly keepRetention: boolean
   /** The topic configs that the mirror's link syncs. Undefined if the link is unknown. */
   readonly syncedConfigs?: ReadonlySet<string> | undefined
@@ -37,6 +40,8 @@ export interface TopicPlan {
   readonly warnings: readonly string[]
 }
 
+const KEPT_DENY =
+  'keeps a DENY WRITE for User:* that is not part of the write fence. Delete it if clients are to write.'
 const SIZE_LIMIT = 'max.message.bytes'
 
 export const hasFenceLimit = (configs: TopicFacts['configs']): boolean =>
@@ -49,8 +54,11 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
   if (!mirror && ![...fenceConfigs].every(([key, value]) => facts.configs.get(key) === value))
     throw new Error('it is not a mirror topic')
   // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
-  const isOurs = (acl: AclEntry): boolean => mirror?.fence !== 'forwarding' && facts.acls.has(aclKey(acl))
-  const isFenced = mirror?.state !== 'STOPPED' && (isLimited || isOurs(denyWrite(topic.name)))
+  const kept: readonly FenceAcl[] = mirror?.fence === 'forwarding' ? ['allow', 'deny'] : (facts.keptAcls ?? [])
+  const entries = { deny: denyWrite(topic.name), allow: allowAll(topic.name) }
+  const present = (['deny', 'allow'] as const).filter(name => facts.acls.has(aclKey(entries[name])))
+  const ours = present.filter(name => !kept.includes(name))
+  const isFenced = mirror?.state !== 'STOPPED' && (isLimited || ours.includes('deny'))
   if (!isFenced && !isLeftOnNodes(facts)) return undefined
   const offline = topic.partitions.filter(({ leaderId }) => leaderId < 0).map(({ partitionIndex }) => partitionIndex)
   if (offline.length > 0)
@@ -72,10 +80,13 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     inSync,
     replicas: live.map(partition => [...partition.inSync, ...partition.lagging]),
     holdsSourceProducers: isFenced && isLimited && !(mirror && isOrdinaryLog(mirror.state)),
-    acls: isFenced ? [denyWrite(topic.name), allowAll(topic.name)].filter(isOurs) : [],
+    acls: isFenced ? ours.map(name => entries[name]) : [],
     configs: isFenced ? restoredConfigs(facts) : new Map(),
     fencedConfigs: facts.configs,
-    warnings: warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
+    warnings: [
+      ...warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
+      ...(present.includes('deny') && kept.includes('deny') ? [`"${topic.name}" ${KEPT_DENY}`] : []),
+    ],
   }
 }
 

@@ -7,7 +7,7 @@ import { messageOf } from '../core/errors.ts'
 import { type ConfigChanges, isConfigRefusal } from '../destination/accepted-configs.ts'
 import { type ConfigTarget, changeConfigs } from '../destination/config-changes.ts'
 import type { DesiredState } from '../link/state/desired-state.ts'
-import type { AclEntry } from '../metadata/acl.ts'
+import { type AclEntry, AclPermission } from '../metadata/acl.ts'
 import type { ApiError } from '../metadata/api-error.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import { isRefusal } from '../metadata/missing-permission.ts'
@@ -25,6 +25,8 @@ import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
 const FENCE_KEY = 'max.message.bytes'
 const CONFIG_SET = 0
 const CONFIG_DELETE = 1
+
+const isDeny = ({ permissionType }: AclEntry): boolean => permissionType === AclPermission.DENY
 
 /** Resolves to warnings once the controller has removed the fence. */
 export async function unfenceTopic(cluster: HostCluster, state: DesiredState, plan: TopicPlan): Promise<string[]> {
@@ -49,7 +51,7 @@ export function awaitWritable(cluster: HostCluster, { topic: { name }, acls }: T
   const hasFence = async (broker: number): Promise<boolean> => {
     const limit = await checkCall(cluster.client.topicConfig(broker, name, FENCE_KEY), 'describe configs')
     if (hasFenceLimit(new Map([[FENCE_KEY, limit]]))) return true
-    return acls.length > 0 && (await checkCall(cluster.client.deniesWrites(broker, name), 'describe ACLs'))
+    return acls.some(isDeny) && (await checkCall(cluster.client.deniesWrites(broker, name), 'describe ACLs'))
   }
   return cluster.retrying(async () => {
     for (const broker of cluster.brokerIds)

@@ -148,10 +148,20 @@ test('whatever somebody changes of a fence is seen and restored', async () => {
 test('a release keeps an ALLOW that is also a synced ACL', async () => {
   const { cluster, fence } = fixture({ security: { allowsIfNoAcl: true } })
   await fence.guard('orders')
-  await fence.handOver(request(fence, { keepsAllow: true }))
+  await fence.handOver(request(fence, { keptAcls: ['allow'] }))
   deepEqual(
     cluster.commands.filter(command => /ALLOW|DENY/.test(command)),
     ['create ALLOW', 'create DENY', 'delete DENY'],
+  )
+})
+
+test("a release keeps a DENY that is also the operator's, and does not wait for it to go", async () => {
+  const { cluster, fence } = fixture({ security: { allowsIfNoAcl: false } })
+  await fence.guard('orders')
+  deepEqual(await fence.handOver(request(fence, { keptAcls: ['deny'] })), [])
+  deepEqual(
+    cluster.commands.filter(command => /ALLOW|DENY/.test(command)),
+    ['create DENY'],
   )
 })
 

@@ -227,7 +227,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
 
   async #takeOff(
     topic: TopicImage,
-    { configs: meant, keepsAllow }: HandOverCompletion,
+    { configs: meant, keptAcls }: HandOverCompletion,
   ): Promise<readonly RefusedConfig[]> {
     const kind = this.#options.kindOf(topic.id)
     const { target, changes } = this.#planRelease(topic.id, meant)
@@ -236,7 +236,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const blocker = refused.find(blocksWrites)
     if (blocker) throw new Error(blockerText(blocker))
     // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
-    if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keepsAllow ? ['allow'] : [])
+    if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keptAcls)
     return refused
   }
 

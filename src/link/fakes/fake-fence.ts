@@ -33,7 +33,7 @@ const FORWARDING_KEY = 'compression.type'
 export class FakeFence {
   /** The topics that have the fence of a link that forwards. */
   readonly forwarding = new Set<Uuid>()
-  /** The entries that look like the standard fence's, by topic name. Only a change of the fence updates them. */
+  /** The entries that look like the standard fence's, by topic name. A creation leaves them as they are. */
   readonly acls = new Map<string, readonly FenceAcl[]>()
   /** How many of the next changes of the fence fail. */
   failingChanges = 0
@@ -150,10 +150,13 @@ export class FakeFence {
       isTakenAway: (topicId, partition) => this.takenAway.has(`${topicId}/${partition}`),
       preview: async () => ({ blockers: this.blockers, warnings: this.warnings }),
       plan: topicId => `plan of ${topicId}`,
-      complete: ({ topicId, configs, keepsAllow, keptPartitions = [] }) =>
+      complete: ({ topicId, configs, keptAcls = [], keptPartitions = [] }) =>
         process.effect('hand over', () => {
           this.kept.set(topicId, [...keptPartitions])
-          if (keepsAllow) this.keptAllows.add(topicId)
+          if (keptAcls.includes('allow')) this.keptAllows.add(topicId)
+          const name = this.#topics.get(topicId)?.name ?? ''
+          if (!this.forwarding.has(topicId))
+            this.acls.set(name, this.acls.get(name)?.filter(acl => keptAcls.includes(acl)) ?? [])
           this.taken.delete(topicId)
           if (this.forwarding.delete(topicId)) this.#compress(topicId, undefined)
           const topic = this.#topics.get(topicId)

@@ -6,6 +6,7 @@ import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Phase } from '../../core/phases.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { FenceAcl } from './fence-ports.ts'
 import type { ReadableLog } from './logs.ts'
 
 /** The action that makes a mirror writable. A promote guarantees more, so it has more preconditions. */
@@ -29,8 +30,8 @@ export interface HandOverCompletion {
   readonly withOpenTransactions?: ReadonlySet<number>
   /** The overrides that replace those of the fence. The fence's other overrides are removed. */
   readonly configs: ReadonlyMap<string, string>
-  /** The fence's ALLOW is also a synced ACL or the operator's. Deleting it would lock out the clients that it admits. */
-  readonly keepsAllow?: boolean
+  /** The entries of the fence that are also synced ACLs or an operator's, and must stay. */
+  readonly keptAcls?: readonly FenceAcl[]
   /** Partitions that become writable, but stay on the nodes until `LeadershipTransfer.unstage`. */
   readonly keptPartitions?: ReadonlySet<number>
 }

@@ -105,6 +105,23 @@ test("an operator's ALLOW from before the mirror outlasts a failover, and the de
   await fixture.engine.stop()
 })
 
+for (const action of ['promote', 'failover'] as const)
+  test(`a ${action} keeps an operator's DENY, and says so like its dry run`, async () => {
+    for (const acls of [['deny'], []] as FenceAcl[][]) {
+      const { fixture } = await mirrored({}, undefined, acls)
+      fixture.cluster.fence.acls.set('orders', ['deny'])
+      const act = (validateOnly: boolean) =>
+        fixture.engine.alterMirrors('west', action, { selection: { names: ['orders'] }, validateOnly })
+      const previewed = JSON.stringify(await act(true))
+      await act(false)
+      await fixture.settle()
+      const { status, reason } = fixture.engine.describeMirror('west', 'orders')
+      deepEqual([status, fixture.cluster.fence.acls.get('orders')], ['STOPPED', acls])
+      for (const text of [previewed, String(reason)]) equal(/has a DENY WRITE/.test(text), acls.length > 0, text)
+      await fixture.engine.stop()
+    }
+  })
+
 test('a change that fails is retried with a backoff, and no rates invite producers meanwhile', async () => {
   const { fixture, forward } = await mirrored({})
   const rateAfter = async (ms: number) => {

@@ -8,7 +8,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isBecomingMirror, isFenced } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { operatorAclsOf, syncedFenceAcls } from '../../tasks/acls/fence-acls.ts'
+import { keptFenceAcls, operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'admin' | 'topicConfigs'>
 
@@ -42,7 +42,7 @@ export async function changeFence(context: Context, id: MirrorId): Promise<void>
     }
     // Each write wakes the reconciler, so a retry that wrote again would skip its backoff and flood the state topic.
     const changing = record.fence === 'changing' ? record : await changes.update(record, begin)
-    const keptAcls = [...(changing.operatorAcls ?? []), ...syncedFenceAcls(desired, mirrorTopic)]
+    const keptAcls = keptFenceAcls(desired, changing)
     await admin().fence?.change?.({ topicId, kind, configs: changing.trueConfigs, keptAcls })
     await changes.update(record, ({ fence: _changing, ...now }) =>
       kind === 'forwarding'

@@ -9,11 +9,11 @@ import { LinkConfigs } from '../../config/link-configs.ts'
 import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { MirrorLogConflict } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
-import { previewHandOver } from '../../state/hand-over-preview.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { forwardingKeyOf, type MirrorRecord, type StopPointRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../state/transition.ts'
+import { previewHandOver } from '../../tasks/promotion/hand-over-preview.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
 import { ownPartitions, type StopContext, stopMirror, stopPointsOf } from '../stop/stop-mirror.ts'
@@ -155,7 +155,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
   if (!options.acceptFillers) await assertStoppable(context, record)
   const takeOver = await awaitClosedSource(context, id, 0)
   const { partitions, warnings = [], ...ends } = await previewLogs(context, record)
-  const handoverPreview = await previewHandOver(context.destination, record, 'failover')
+  const handoverPreview = await previewHandOver(context, record, 'failover')
   const preview = {
     ...ends,
     partitions: partitions.map(row => ({ ...row, waitingFor: handoverPreview.blockers.get(row.partition) ?? null })),

@@ -17,11 +17,11 @@ import {
   querySource,
   requireRunning,
 } from '../../runtime/operation-context.ts'
-import { previewRelease } from '../../state/hand-over-preview.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { type MirrorRecord, newReversal } from '../../state/records/mirror-record.ts'
+import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import { checkMirror } from '../../tasks/promotion/mirror-check.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'

@@ -5,7 +5,7 @@
 
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
-import { hasSyncedAllow } from '../../tasks/acls/fence-acls.ts'
+import { keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'admin' | 'logger'>
 
@@ -43,8 +43,8 @@ export async function finishGivingUp(context: Context, id: MirrorId): Promise<vo
   if (record?.restore?.givenUp === undefined) return
   const { topicId, trueConfigs: configs } = record
   const { plan, givenUp } = record.restore
-  const keepsAllow = hasSyncedAllow(desired, id.mirrorTopic)
-  const request = { topicId, action: 'failover', plan, endOffsets: [], configs, keepsAllow } as const
+  const keptAcls = keptFenceAcls(desired, record)
+  const request = { topicId, action: 'failover', plan, endOffsets: [], configs, keptAcls } as const
   const reason = [givenUp, ...(await admin().handOver.complete(request))].join('; ')
   await changes.transition(id, { event: 'failover', reason })
   logger.info('a restore was cancelled', { topic: id.mirrorTopic, reason })

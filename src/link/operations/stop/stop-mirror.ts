@@ -17,7 +17,7 @@ import {
   type MirrorRecord,
   type StopPointRecord,
 } from '../../state/records/mirror-record.ts'
-import { hasSyncedAllow } from '../../tasks/acls/fence-acls.ts'
+import { keptDenyWarnings, keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { partitionsToKeep, retryWindowNotice } from './retry-window.ts'
@@ -65,15 +65,15 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const action = stopping?.action ?? 'failover'
   const { plan, endOffsets } = handOver
   const withOpenTransactions = new Set(stopPoints.flatMap(point => (point.openTransactions > 0 ? point.partition : [])))
-  const isOperators = context.changes.current(id).operatorAcls?.includes('allow') === true
-  const keepsAllow = isOperators || hasSyncedAllow(context.desired, id.mirrorTopic)
-  const request = { topicId, action, plan, endOffsets, configs, withOpenTransactions, keepsAllow, keptPartitions }
+  const keptAcls = keptFenceAcls(context.desired, context.changes.current(id))
+  const request = { topicId, action, plan, endOffsets, configs, withOpenTransactions, keptAcls, keptPartitions }
   const noticed = await context.admin().handOver.complete(request)
 
   await phase.begin('record STOPPED')
   const retryWindow = keptPartitions.size > 0 ? { plan, sinceMs: context.clock.nowMs() } : undefined
   const notices = retryWindow ? [retryWindowNotice(context, id.linkId, [id.mirrorTopic])] : []
-  const warnings = [...new Set([...handOver.warnings, ...noticed, ...notices])]
+  const denied = keptDenyWarnings(context.desired, context.destination.fence, context.changes.current(id))
+  const warnings = [...new Set([...handOver.warnings, ...noticed, ...denied, ...notices])]
   const suffix = warnings.length === 0 ? '' : `; ${warnings.join('; ')}`
   const record = await context.changes.transition(
     id,

@@ -4,6 +4,7 @@
  */
 import { type AclBinding, type ExternalFence, type FenceAcl, fenceAllowOf } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { allowEveryone, denyWrites } from './write-block-acls.ts'
 
 const TOPIC = 2
@@ -21,13 +22,30 @@ export const withoutFenceAcls = (acls: readonly AclBinding[], fenceOf: FenceOf):
 const ENTRIES = { allow: allowEveryone, deny: denyWrites }
 
 /** The entries that a link has synced, and that a fence of this cluster also puts on the topic. */
-export const syncedFenceAcls = (desired: DesiredState, topic: string): FenceAcl[] =>
+const syncedFenceAcls = (desired: DesiredState, topic: string): FenceAcl[] =>
   (['allow', 'deny'] as const).filter(name =>
     desired.links().some(({ linkId }) => desired.ownsAcl(linkId, ENTRIES[name](topic))),
   )
 
-export const hasSyncedAllow = (desired: DesiredState, topic: string): boolean =>
-  syncedFenceAcls(desired, topic).includes('allow')
+/** The entries that must outlast the mirror's fence, because they are an operator's or synced too. */
+export const keptFenceAcls = (
+  desired: DesiredState,
+  { mirrorTopic, operatorAcls = [] }: Pick<MirrorRecord, 'mirrorTopic' | 'operatorAcls'>,
+): FenceAcl[] => [...new Set([...operatorAcls, ...syncedFenceAcls(desired, mirrorTopic)])]
+
+/** For a stop and its dry run, because the operator expects a writable topic. */
+export function keptDenyWarnings(
+  desired: DesiredState,
+  fence: ExternalFence | undefined,
+  record: MirrorRecord,
+): string[] {
+  const isKept = record.fence === 'forwarding' || keptFenceAcls(desired, record).includes('deny')
+  if (!isKept || !fence?.forwarding?.presentAcls(record.mirrorTopic).includes('deny')) return []
+  return [
+    'the topic has a DENY WRITE for User:* that was created by an operator or synced from the source, and that stays. ' +
+      'Delete it with kafka-acls.sh if clients are to write',
+  ]
+}
 
 /** An operator's entries that equal the fence's. Kafka merges equal ACLs, so call it before the fence has any. */
 export function operatorAclsOf(desired: DesiredState, fence: ExternalFence | undefined, topic: string): FenceAcl[] {

@@ -7,8 +7,8 @@ import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { Destination, IsolationLevel, NodeLog, SourceCluster, SourceTransaction } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
-import { previewHandOver } from '../../state/hand-over-preview.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { previewHandOver } from './hand-over-preview.ts'
 
 export interface MirrorCheck {
   readonly record: MirrorRecord
@@ -54,7 +54,7 @@ export async function checkMirror(
     }
   const open = partitions.filter(partition => (lastStable.get(partition) ?? -1) < (highWatermarks.get(partition) ?? -1))
   const transactions = await whoseTransactions(source, sourceTopic, { partitions: open, signal })
-  const { blockers, warnings } = await previewHandOver(destination, record, 'promote')
+  const { blockers, warnings } = await previewHandOver({ desired, destination }, record, 'promote')
   const waiting = logs.map((log, partition) => {
     const highWatermark = highWatermarks.get(partition) ?? -1
     const transaction = transactions.get(partition)

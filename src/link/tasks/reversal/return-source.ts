@@ -9,7 +9,7 @@ import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
-import { hasSyncedAllow } from '../acls/fence-acls.ts'
+import { keptFenceAcls } from '../acls/fence-acls.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { report, topicOf } from './reversal-parts.ts'
 
@@ -51,7 +51,7 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
   if (!record || record.topicId !== (id.topicId ?? record.topicId) || !isReturning(record) || !record.reversal) return
   const { topicId, trueConfigs: configs, reversal } = record
   const { plan, writers, givenUp: reason = '' } = reversal
-  const keepsAllow = hasSyncedAllow(desired, id.mirrorTopic)
+  const keptAcls = keptFenceAcls(desired, record)
   const warnings: string[] = []
   try {
     if (writers === 'admitted') await takeoverOf(parts).transfer?.unstage({ topicId, plan })
@@ -63,7 +63,7 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
           plan,
           endOffsets: [],
           configs,
-          keepsAllow,
+          keptAcls,
         })),
       )
   } catch (error) {

@@ -1,13 +1,15 @@
 /** What a mirror's handover would encounter now, including the configs that the destination would refuse. */
-import { messageOf } from '../../core/errors.ts'
+import { messageOf } from '../../../core/errors.ts'
 import {
   blockerText,
   type Destination,
   type HandOverAction,
   type HandOverPreview,
   refusalWarnings,
-} from '../ports/index.ts'
-import type { MirrorRecord } from './records/mirror-record.ts'
+} from '../../ports/index.ts'
+import type { DesiredState } from '../../state/desired-state.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { keptDenyWarnings } from '../acls/fence-acls.ts'
 
 interface ReleasePreview {
   /** Why the topic cannot become writable. */
@@ -19,7 +21,10 @@ interface ReleasePreview {
 const MAX_AGE_MS = 2000
 
 export async function previewHandOver(
-  destination: Pick<Destination, 'fence' | 'handOver'>,
+  {
+    desired,
+    destination,
+  }: { readonly desired: DesiredState; readonly destination: Pick<Destination, 'fence' | 'handOver'> },
   record: MirrorRecord,
   action: HandOverAction,
 ): Promise<HandOverPreview> {
@@ -30,7 +35,8 @@ export async function previewHandOver(
   const { blocker } = release
   const ofRelease =
     blocker === undefined ? [] : record.startOffsets.map((_, partition) => [partition, blocker] as const)
-  return { blockers: new Map([...ofRelease, ...blockers]), warnings: [...release.warnings, ...warnings] }
+  const denied = keptDenyWarnings(desired, destination.fence, record)
+  return { blockers: new Map([...ofRelease, ...blockers]), warnings: [...release.warnings, ...denied, ...warnings] }
 }
 
 /** Never rejects. A controller that does not respond is a blocker, because only it can remove the fence. */
