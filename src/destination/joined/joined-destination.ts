@@ -172,12 +172,13 @@ export class JoinedDestination extends ClusterDestination implements Destination
     options: { validateOnly: boolean },
   ): Promise<CreateTopicResult> {
     const { fence } = this.#options
-    const fenced = { ...request, configs: fence.configsOf(request.configs) }
-    if (!options.validateOnly) await fence.guard(request.name)
+    const fenced = { ...request, configs: fence.configsOf(request.configs, request.fence) }
+    const createsAcls = !options.validateOnly && request.fence !== 'forwarding'
+    if (createsAcls) await fence.guard(request.name)
     const result = await super.createTopic(fenced, options)
     if (result.ok) return result
-    if (!options.validateOnly && result.reason !== 'unknown') await fence.unguard(request.name, request.operatorAcls)
-    return { ...result, message: explainFenceRefusal(result.message, fence.configsOf(new Map())) }
+    if (createsAcls && result.reason !== 'unknown') await fence.unguard(request.name, request.operatorAcls)
+    return { ...result, message: explainFenceRefusal(result.message, fence.configsOf(new Map(), request.fence)) }
   }
 
   async refusalWithoutFence(request: Parameters<ClusterDestination['createTopic']>[0]): Promise<string | undefined> {

@@ -96,8 +96,8 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   }
 
   /** The configs to create a mirror with: the intended ones, overridden by the fence. */
-  configsOf(meant: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
-    return new Map([...meant, ...fenceConfigs])
+  configsOf(meant: ReadonlyMap<string, string>, kind: FenceKind = 'standard'): ReadonlyMap<string, string> {
+    return new Map([...meant, ...fenceConfigs, ...(kind === 'forwarding' ? forwardingConfigs : [])])
   }
 
   /** Creates the fence ACLs before the topic exists, so that clients can never write to it. */
@@ -115,8 +115,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const topic = controller.image.topics.get(topicId)
     if (!topic) return []
     const kind = kindOf(topicId)
-    const wanted = kind === 'forwarding' ? new Map([...fenceConfigs, ...forwardingConfigs]) : fenceConfigs
-    const configs = missingConfigs(controller.image, topic.name, wanted)
+    const configs = missingConfigs(controller.image, topic.name, this.configsOf(new Map(), kind))
     const acls = kind === 'standard' ? missingAcls(controller.image, topic.name, security) : []
     await this.#setConfigs(topic.name, configs)
     await this.#createAcls(acls)

@@ -299,9 +299,11 @@ export class FakeCluster {
     if (this.refusedTopics.has(name)) return { ok: false, reason: 'invalid', message: 'a policy forbids it' }
     if (partitions < 1) return { ok: false, reason: 'invalid', message: 'no partitions' }
     if (validateOnly) return { ok: true, topic: { name, topicId: randomUuid(), partitions } }
-    const topic = await process.effect('create topic', () =>
-      this.addTopic(name, partitions, this.fence.configsOf(configs)),
-    )
+    const topic = await process.effect('create topic', () => {
+      const added = this.addTopic(name, partitions, this.fence.configsOf(configs))
+      if (request.fence === 'forwarding') this.fence.forward(added.topicId)
+      return added
+    })
     return { ok: true, topic }
   }
 

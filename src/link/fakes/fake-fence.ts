@@ -70,6 +70,12 @@ export class FakeFence {
     return new Map([...wanted, ...this.#overridden])
   }
 
+  /** Gives a new topic the fence of a link that forwards. */
+  forward(topicId: Uuid): void {
+    this.#compress(topicId, 'gzip')
+    this.forwarding.add(topicId)
+  }
+
   /** Somebody changes configs behind the link's back. */
   disturb(topicId: Uuid, changes: ReadonlyMap<string, string>): void {
     const topic = this.#topics.get(topicId)

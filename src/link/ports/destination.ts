@@ -98,6 +98,8 @@ export interface DestinationAdmin {
       partitions: number
       replicationFactor: number
       configs: ReadonlyMap<string, string>
+      /** Default: `standard`. Only for a destination whose fence has `forwarding`. */
+      fence?: 'standard' | 'forwarding'
       /** The operator's entries that equal the fence's. They stay if the creation fails. */
       operatorAcls?: readonly FenceAcl[]
     },

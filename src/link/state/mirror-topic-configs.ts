@@ -5,7 +5,7 @@
 import { keepsLess, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
-import type { Destination, DestinationAdmin, DestinationTopicConfig } from '../ports/index.ts'
+import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
 import { admitsWriters, isFenced } from './fenced-mirror.ts'
 import type { MirrorChanges } from './mirror-changes.ts'
@@ -170,8 +170,9 @@ export class MirrorTopicConfigs {
   }
 
   /** The part of a new mirror's overrides that its record keeps. */
-  kept(configs: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
-    const overridden = [...configs].filter(([key]) => this.#overridden.has(key))
+  kept(configs: ReadonlyMap<string, string>, fence: FenceKind = 'standard'): ReadonlyMap<string, string> {
+    const more = fence === 'standard' ? undefined : this.#destination.fence?.forwarding?.overriddenConfigs
+    const overridden = [...configs].filter(([key]) => this.#overridden.has(key) || more?.has(key))
     return new Map([...overridden, ...this.#inheritedRetention(key => !configs.has(key))])
   }
 

@@ -1,5 +1,5 @@
 /** A mirror's write fence follows whether its link forwards, and the intended compression survives every change. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -54,6 +54,42 @@ test('a new mirror of a link that forwards gets its fence, and a failover remove
   await fixture.settle()
   deepEqual(standing(), ['standard', undefined, undefined])
   await fixture.engine.stop()
+})
+
+test('a new mirror of a link that forwards never has the standard fence, and its producers retry', async () => {
+  const fixture = await joined()
+  await fixture.engine.createLink(linkRequest('west', FORWARDS), { validateOnly: false, validateLink: true })
+  fixture.source.addTopic('orders', 1)
+  fixture.cluster.creationFailures.push('unknown')
+  fixture.source.addTopic('late', 1)
+  await rejects(fixture.engine.createMirror('west', mirrorRequest('late')), /keeps trying/)
+  equal(fixture.engine.writeStatus('', 'late').kind, 'unknown')
+  fixture.cluster.fence.failingChanges = 50
+  await fixture.engine.createMirror('west', mirrorRequest('orders', { [COMPRESSION]: 'zstd' }))
+  const { topicId = '', configs } = fixture.cluster.topicNamed('orders') ?? {}
+  const { fences } = fixture.engine
+  deepEqual(
+    [fences.kindOf(topicId), configs?.get(COMPRESSION), fences.trueConfigs(topicId)?.get(COMPRESSION)],
+    ['forwarding', 'gzip', 'zstd'],
+  )
+  await fixture.engine.stop()
+})
+
+test('a creation that a crash has interrupted ends with the fence that the link needs by then', async () => {
+  for (const side of ['before', 'after'] as const)
+    for (let at = 0, wasKilled = true; wasKilled; at++) {
+      const { fixture, forward } = await mirrored(FORWARDS)
+      fixture.source.addTopic('new', 1)
+      fixture.process.planCrash({ at, side })
+      await fixture.engine.createMirror('west', mirrorRequest('new', { [COMPRESSION]: 'zstd' })).catch(() => {})
+      wasKilled = fixture.process.killed
+      await fixture.start()
+      await forward(false)
+      const topic = fixture.cluster.topicNamed('new')
+      if (topic) equal(topic.configs.get(COMPRESSION), 'zstd', `${side} ${at}`)
+      ok(topic || wasKilled)
+      await fixture.engine.stop()
+    }
 })
 
 test('a change in either direction completes after a crash at any side effect', async () => {

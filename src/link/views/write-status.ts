@@ -1,6 +1,7 @@
 /** Decides whether clients may write to a topic. The destination's write gate calls it for every produce request. */
 
 import type { Uuid } from '../../core/uuid.ts'
+import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { copiedTopicConfigsOf, isNeverMirrored } from '../config/topic-rules.ts'
 import type { WriteStatus } from '../ports/index.ts'
 import type { DesiredState } from '../state/desired-state.ts'
@@ -27,8 +28,11 @@ export function writeStatus(
   }
   const creation = desired.creationOf(topic)
   if (creation) {
-    const link = desired.link(creation.linkId)?.name ?? creation.linkId
-    return mirror(`Topic '${topic}' is being created as a mirror of link '${link}' and is read-only.`)
+    const link = desired.link(creation.linkId)
+    const subject = `Topic '${topic}' is being created as a mirror of link '${link?.name ?? creation.linkId}'`
+    // Producers must retry until their records can be forwarded.
+    if (forwardsProduce(link?.configs)) return { kind: 'unknown', message: `${subject}; try again in a moment.` }
+    return mirror(`${subject} and is read-only.`)
   }
   const unreadable = desired.unreadableMirror(topic)
   if (unreadable) return mirror(`Topic '${topic}' is read-only because it may be a mirror: ${unreadable.reason}.`)

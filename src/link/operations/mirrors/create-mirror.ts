@@ -7,7 +7,14 @@ import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { type CreateTopicFailure, type DestinationTopic, type FenceAcl, REFUSAL_REMEDY } from '../../ports/index.ts'
+import { forwardsProduce } from '../../config/forwarding-configs.ts'
+import {
+  type CreateTopicFailure,
+  type DestinationTopic,
+  type FenceAcl,
+  type FenceKind,
+  REFUSAL_REMEDY,
+} from '../../ports/index.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import { autoCreateConditions, isBlocker, nameIsFree, requireMet } from '../../remote/topics/topic-conditions.ts'
@@ -104,15 +111,27 @@ export async function finishMirrorCreation(
   if (!link) return withdraw(context, creation)
   const present = context.destination.topic(creation.mirrorTopic)
   if (present) {
-    if (mayBeOurs && (await isUntouched(context, present, creation))) return bind(context, present, creation)
+    // The link's property may have changed since that attempt chose the fence.
+    const fence = context.destination.fence?.forwarding ? 'changing' : 'standard'
+    if (mayBeOurs && (await isUntouched(context, present, creation)))
+      return bind(context, present, { ...creation, fence })
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
   // An earlier attempt may have created the fence's ACLs.
   const operatorAcls = mayBeOurs ? [] : operatorAclsOf(context.desired, context.destination.fence, creation.mirrorTopic)
-  const topic = await createTopic(context, creation, { mayBeOurs, operatorAcls })
-  await bind(context, topic, { ...creation, operatorAcls })
+  const fence = fenceOf(context, creation)
+  const topic = await createTopic(context, creation, { mayBeOurs, operatorAcls, fence })
+  await bind(context, topic, {
+    ...creation,
+    operatorAcls,
+    fence: fence === 'forwarding' && mayBeOurs ? 'changing' : fence,
+  })
 }
+
+/** Moved producers may be waiting for the topic, and would not retry the error of the standard fence. */
+const fenceOf = ({ destination, desired }: CreationContext, { linkId }: MirrorCreationRecord) =>
+  destination.fence?.forwarding && forwardsProduce(desired.link(linkId)?.configs) ? 'forwarding' : 'standard'
 
 const topicRequest = (creation: MirrorCreationRecord) => ({
   name: creation.mirrorTopic,
@@ -123,7 +142,9 @@ const topicRequest = (creation: MirrorCreationRecord) => ({
 
 /** Throws the error that the creation would fail with. Changes nothing. */
 export async function validateCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
-  const result = await context.admin().createTopic(topicRequest(creation), { validateOnly: true })
+  const result = await context
+    .admin()
+    .createTopic({ ...topicRequest(creation), fence: fenceOf(context, creation) }, { validateOnly: true })
   if (!result.ok) throw creationError(creation.mirrorTopic, result)
 }
 
@@ -152,12 +173,15 @@ async function recordIntent(context: CreationContext, creation: MirrorCreationRe
 async function createTopic(
   context: CreationContext,
   creation: MirrorCreationRecord,
-  { mayBeOurs, operatorAcls }: { readonly mayBeOurs: boolean; readonly operatorAcls: readonly FenceAcl[] },
+  {
+    mayBeOurs,
+    ...fencing
+  }: { mayBeOurs: boolean; operatorAcls: readonly FenceAcl[]; fence: 'standard' | 'forwarding' },
 ): Promise<DestinationTopic> {
   const { destination, admin } = context
   const topic = creation.mirrorTopic
   const result = await admin()
-    .createTopic({ ...topicRequest(creation), operatorAcls }, { validateOnly: false })
+    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false })
     .catch(async error => {
       if (!destination.topic(topic)) await withdraw(context, creation)
       throw error
@@ -189,7 +213,11 @@ async function isUntouched(
 async function bind(
   context: CreationContext,
   topic: DestinationTopic,
-  { operatorAcls = [], ...creation }: MirrorCreationRecord & { operatorAcls?: readonly FenceAcl[] },
+  {
+    operatorAcls = [],
+    fence,
+    ...creation
+  }: MirrorCreationRecord & { operatorAcls?: readonly FenceAcl[]; fence: FenceKind },
 ): Promise<void> {
   const timeMs = context.clock.nowMs()
   const reason = `created as a mirror of ${creation.sourceTopic}`
@@ -203,7 +231,8 @@ async function bind(
     createdTimeMs: timeMs,
     startOffsets: creation.startOffsets,
     ...entryState('create', { reason, timeMs }),
-    trueConfigs: context.topicConfigs.kept(creation.configs),
+    trueConfigs: context.topicConfigs.kept(creation.configs, fence),
+    ...(fence !== 'standard' && { fence }),
     ...(operatorAcls.length > 0 && { operatorAcls }),
   }
   await context.changes.create(mirror, [intentTombstone(creation)])
