@@ -11,6 +11,7 @@ import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
 import { leftoverBlockText } from '../../views/cutover-view.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, hasBegunToStop, sourceTopicsOf } from './cutover-link.ts'
 import type { Drain } from './drain.ts'
+import type { HoldGate } from './hold-gate.ts'
 import { pendingReleases, schemaBlockers } from './schema-checks.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkedBlocks, liftBlock, liftDenies, prepareBlock, setBlock } from './write-block.ts'
@@ -23,6 +24,7 @@ export type StepResult = string | Partial<CutoverRecord>
 export interface Observations {
   readonly pace: WriterPace
   readonly drain: Drain
+  readonly gate: HoldGate
 }
 
 /** The shortest quiet period, behind a block that is seen to bind the producers. */
@@ -39,14 +41,20 @@ export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Ob
   if (mayRollBack(link, cutover)) assertMirroring(link, cutover)
   switch (cutover.state) {
     case 'PREPARING':
-      return cutover.blocksWrites ? await prepare(link, cutover, seen.pace) : awaitDirectWriters(link, cutover)
+      return (
+        (link.forwarding && (await seen.gate.poll(link))) ??
+        (cutover.blocksWrites ? await prepare(link, cutover, seen.pace) : awaitDirectWriters(link, cutover))
+      )
     case 'BLOCKING':
       // The block also denies the link, so the source would refuse a forwarded write that is still in flight.
       await link.forwarding?.drain()
       return (await setBlock(link, cutover.topics)) ?? { state: 'DRAINING' }
     case 'DRAINING': {
       const waitingFor = await seen.drain.poll(link, cutover)
-      const writesEndedMs = cutover.blocksWrites ? cutover.writesEndedMs : seen.drain.lastWriteMs
+      const writesEndedMs =
+        cutover.blocksWrites || (link.forwarding && cutover.writesEndedMs >= 0)
+          ? cutover.writesEndedMs
+          : seen.drain.lastWriteMs
       return waitingFor ?? { state: 'PROMOTING', writesEndedMs }
     }
     case 'PROMOTING':
@@ -63,9 +71,9 @@ export const mayRollBack = ({ mirrors }: Pick<CutoverLink, 'mirrors'>, cutover: 
   isBeforePromote(cutover) || (cutover.state === 'PROMOTING' && (mirrors.length === 0 || !mirrors.every(hasStopped)))
 
 /** Without a block, only the operator can stop direct producers. Forwarded ones are not held until that is done. */
-function awaitDirectWriters({ forwarding }: CutoverLink, { quietPeriodMs }: CutoverRecord): StepResult {
+function awaitDirectWriters({ forwarding, clock }: CutoverLink, { quietPeriodMs }: CutoverRecord): StepResult {
   const topic = forwarding?.writtenDirectly(quietPeriodMs)
-  if (topic === undefined) return { state: 'DRAINING' }
+  if (topic === undefined) return { state: 'DRAINING', writesEndedMs: clock.nowMs() }
   return `source topic "${topic}" may have received direct writes in the last ${quietPeriodMs} ms`
 }
 

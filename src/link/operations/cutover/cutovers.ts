@@ -56,6 +56,7 @@ import {
 } from './cutover-link.ts'
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
 import { Drain } from './drain.ts'
+import { HoldGate, holdLimitMs } from './hold-gate.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
 import { awaitsFetch, retrySyncs } from './refresh-link.ts'
 import { isRefusal, planBlock } from './write-block.ts'
@@ -294,7 +295,7 @@ export class Cutovers implements CutoversApi {
           if (run?.startTimeMs !== startTimeMs) {
             const isInDoubt = isResumed && !run && state !== 'DRAINING' && state !== 'PROMOTING'
             const creations = new AclCreations(signal, isInDoubt)
-            run = { startTimeMs, creations, pace: new WriterPace(), drain: new Drain() }
+            run = { startTimeMs, creations, pace: new WriterPace(), drain: new Drain(), gate: new HoldGate() }
           }
           const result = await this.#step(link, link.cutover, run)
           signal.throwIfAborted()
@@ -322,10 +323,13 @@ export class Cutovers implements CutoversApi {
       // The promote may have been decided first.
       return isReversible() ? rollback(reason) : 'the promote is decided'
     }
-    if (isReversible() && clock.nowMs() >= cutover.deadlineMs)
-      return await giveUp(
-        `It timed out in ${cutover.state}: ${this.#waitingFor.get(linkId) ?? 'the step had not run'}.`,
-      )
+    const isHolding = forwardsProduce(record.configs) && cutover.writesEndedMs >= 0
+    const deadlineMs = Math.min(cutover.deadlineMs, isHolding ? cutover.writesEndedMs + holdLimitMs(cutover) : Infinity)
+    if (isReversible() && clock.nowMs() >= deadlineMs) {
+      const event =
+        deadlineMs < cutover.deadlineMs ? `held forwarded producers for ${holdLimitMs(cutover)} ms` : 'timed out'
+      return await giveUp(`It ${event} in ${cutover.state}: ${this.#waitingFor.get(linkId) ?? 'the step had not run'}.`)
+    }
     // A previous coordinator made the decision to promote, and the source may have changed since.
     if (cutover.state === 'PROMOTING' && run.drain.lastWriteMs < 0 && !mirrors().some(hasBegunToStop))
       return { state: 'DRAINING' }
@@ -337,7 +341,7 @@ export class Cutovers implements CutoversApi {
       return runStep({ ...link, creations: run.creations, promote, syncPartitions, leftBehind }, cutover, run)
     }
     try {
-      return await (isReversible() ? this.#interruptible(linkId, cutover, step) : step(this.#term.signal))
+      return await (isReversible() ? this.#interruptible(linkId, deadlineMs, step) : step(this.#term.signal))
     } catch (error) {
       if (isReversible() && isFatal(error)) return await giveUp(messageOf(error))
       throw error
@@ -347,7 +351,7 @@ export class Cutovers implements CutoversApi {
   /** Abandons a step at the deadline or at an abort. Its signal then keeps it from beginning any further change. */
   async #interruptible(
     linkId: Uuid,
-    { deadlineMs }: CutoverRecord,
+    deadlineMs: number,
     step: (signal: AbortSignal) => Promise<StepResult>,
   ): Promise<StepResult> {
     const { clock } = this.#context

@@ -112,6 +112,32 @@ const blockers = {
   },
 }
 
+for (const request of [plain, blocking]) {
+  const cutover = `a cutover ${request === plain ? 'without' : 'with'} a block`
+
+  test(`${cutover} holds no producer while it waits for an open transaction`, async () => {
+    const { fixture, engine, view, run } = await setUp()
+    const begun = engine.cutovers.begin('west', request)
+    const unblock = blockers['an open transaction'](fixture)
+    await Promise.all([begun, run(8)])
+    equal(await run(40), 0)
+    deepEqual([view().state, view().waitingFor], ['PREPARING', 'orders-1 has an open transaction at offset 0'])
+    unblock()
+    ok((await run(3)) <= 1000)
+    equal(view().state, 'COMPLETED')
+  })
+
+  test(`${cutover} rolls back after it has held producers for 30 seconds`, async () => {
+    const { fixture, engine, view, run, isHeld } = await setUp()
+    await engine.cutovers.begin('west', { ...request, timeoutMs: 600_000 })
+    blockers.lag(fixture)
+    const heldMs = await run(40)
+    ok(heldMs >= 29_000 && heldMs <= 31_000, String(heldMs))
+    deepEqual([view().state, isHeld(), fixture.source.admin.acls], ['ROLLED_BACK', false, []])
+    match(view().rollbackReason ?? '', /^It held forwarded producers for 30000 ms in DRAINING: .* behind the source/)
+  })
+}
+
 for (const [name, block] of Object.entries(blockers))
   test(`a promote that waits for ${name} forwards meanwhile, and then leaves no record behind`, async () => {
     const { fixture, engine, run, isHeld } = await setUp()
