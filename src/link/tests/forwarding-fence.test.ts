@@ -66,10 +66,12 @@ test('a new mirror of a link that forwards never has the standard fence, and its
   equal(fixture.engine.writeStatus('', 'late').kind, 'unknown')
   fixture.cluster.fence.failingChanges = 50
   await fixture.engine.createMirror('west', mirrorRequest('orders', { [COMPRESSION]: 'zstd' }))
-  const { topicId = '', configs } = fixture.cluster.topicNamed('orders') ?? {}
+  const topic = fixture.cluster.topicNamed('orders')
+  ok(topic)
+  const { topicId, configs } = topic
   const { fences } = fixture.engine
   deepEqual(
-    [fences.kindOf(topicId), configs?.get(COMPRESSION), fences.trueConfigs(topicId)?.get(COMPRESSION)],
+    [fences.kindOf(topicId), configs.get(COMPRESSION), fences.trueConfigs(topicId)?.get(COMPRESSION)],
     ['forwarding', 'gzip', 'zstd'],
   )
   await fixture.engine.stop()
@@ -202,5 +204,18 @@ test('the preflight and a change of the link warn of what would interrupt forwar
   deepEqual((await fixture.engine.alterLinkConfigs('west', enable, { validateOnly: true })).warnings, [
     'There is no standby.',
   ])
+  await fixture.engine.stop()
+})
+
+test("the link's health shows a risk to forwarded producers for as long as it lasts", async () => {
+  const { fixture, forward } = await mirrored({})
+  const risk = () =>
+    fixture.engine.describeLink('west').health.reasons.find(({ code }) => code === 'FORWARDING_AT_RISK')?.message
+  fixture.cluster.fence.forwardingRisks = ['No standby.']
+  equal(risk(), undefined)
+  await forward(true)
+  equal(risk(), 'No standby.')
+  fixture.cluster.fence.forwardingRisks = []
+  equal(risk(), undefined)
   await fixture.engine.stop()
 })

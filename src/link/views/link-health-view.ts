@@ -18,6 +18,8 @@ export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'ta
   readonly cutover: string | undefined
   /** Describes a write block that an ended cutover has left on the source of a running mirror. */
   readonly leftoverBlock?: string | undefined
+  /** Why forwarded producers could get errors that they do not retry. */
+  readonly forwardingRisks?: readonly string[]
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -35,6 +37,8 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
   if (link.cutover !== undefined) found.set('CUTOVER_IN_PROGRESS', empty('CUTOVER_IN_PROGRESS', link.cutover))
   if (link.leftoverBlock !== undefined)
     found.set('SOURCE_WRITE_BLOCKED', empty('SOURCE_WRITE_BLOCKED', link.leftoverBlock))
+  if (link.forwardingRisks?.length)
+    found.set('FORWARDING_AT_RISK', empty('FORWARDING_AT_RISK', link.forwardingRisks.join(' ')))
   for (const { mirrorTopicName: topic, health } of link.mirrors)
     for (const { code, message } of health.reasons) {
       const reason = found.get(code) ?? empty(code, message)

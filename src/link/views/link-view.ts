@@ -2,6 +2,7 @@
 
 import type { LinkState, LinkView } from '../api/engine-api.ts'
 import { listedTasks, type TaskName, taskRows } from '../api/task-rows.ts'
+import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
@@ -16,6 +17,8 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const { shown, ...metrics } = linkMetrics(context, mirrors)
   const staleReason = context.destination.staleReason?.()
   const leftover = leftoverBlocks(link.cutover, mirrors)
+  const running = mirrors.filter(({ state, stopping }) => state !== 'STOPPED' && !stopping)
+  const forwarded = forwardsProduce(link.configs) ? running.map(({ topicId }) => topicId) : []
   const schemas = context.runtime(link.linkId)?.schemas
   return {
     name: link.name,
@@ -32,6 +35,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
       tasks,
       staleReason,
       mirrors: shown,
+      forwardingRisks: forwarded.length > 0 ? (context.destination.fence?.forwarding?.risks(forwarded) ?? []) : [],
       cutover: runningCutoverText(link.cutover),
       leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
     }),
