@@ -113,6 +113,15 @@ export const restErrors = {
     retriable: false,
     message: (d: { problem: string }) => d.problem,
   },
+  NO_DRY_RUN: {
+    status: 400,
+    restCode: 400,
+    kafka: 'INVALID_REQUEST',
+    retriable: false,
+    message: (_: { alternative: string | undefined }) => 'validate_only is not supported here, and nothing was changed',
+    hint: (d: { alternative: string | undefined }) =>
+      d.alternative ? `set validate_only to true in ${d.alternative}` : 'this request has no dry run',
+  },
   FOREIGN_HOST: {
     status: 403,
     restCode: 40301,

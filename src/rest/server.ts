@@ -7,6 +7,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import fastify, { type FastifyInstance } from 'fastify'
 import { requireAuthentication } from './authentication.ts'
 import { type RestApp, type RestContext, wasAdmitted } from './context.ts'
+import { guardDryRuns } from './dry-runs.ts'
 import { errorResponse } from './errors.ts'
 import { forwardToCoordinator, wasForwarded } from './forwarding.ts'
 import { openApiOptions } from './openapi.ts'
@@ -79,6 +80,7 @@ export async function buildRestApplication(context: RestContext, tls?: TlsOption
     return reply.status(response.status).send(response.body)
   })
   requireAuthentication(app, context.authenticator, context.forwarding)
+  guardDryRuns(app)
   if (context.forwarding) forwardToCoordinator(app, context.forwarding, () => context.engine.ready)
   app.addHook('onSend', async (request, reply) => {
     const isResponse = request.url.startsWith('/kafka/') && reply.statusCode < 400

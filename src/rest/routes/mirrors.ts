@@ -118,7 +118,7 @@ function createRoute(app: RestApp, context: RestContext): void {
     ROOT,
     {
       schema: {
-        summary: 'Create a mirror topic; with validate_only in the body, only check it and report the warnings',
+        summary: 'Create a mirror topic; with validate_only, only check it and report the warnings',
         tags: ['mirrors'],
         params: LinkParams,
         querystring: Type.Object({ report: Flag }),
