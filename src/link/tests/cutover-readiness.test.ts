@@ -169,9 +169,12 @@ test('a cutover polls for new topics, and names those that stay behind', async (
   for (const topic of ['app-new', 'app-taken', 'audit', '__consumer_offsets']) fixture.source.addTopic(topic, 1)
   const { ready, topics, of } = await report(fixture)
   deepEqual([ready, topics], [true, ['app-new', 'orders']])
+  equal(fixture.cluster.topicNamed('app-new'), undefined, 'the check changes nothing')
+  const named = await during(fixture, fixture.engine.cutovers.check('west', { selection: { names: ['app-new'] } }))
+  deepEqual([named.ready, named.topics], [true, ['app-new']])
   match(
     of('topics'),
-    /^WARNING app-taken: The source topic stays behind\. .*exists.*\nINFO audit: .*No INCLUDE filter[^\n]*$/,
+    /^WARNING app-taken: The source topic stays behind\. .*exists.*\nINFO app-new: .*mirrors it first.*\nINFO audit: .*No INCLUDE filter[^\n]*$/,
   )
   await during(fixture, fixture.engine.cutovers.begin('west', { selection, quietPeriodMs: 1000 }))
   fixture.source.addTopic('app-late', 1)

@@ -121,16 +121,29 @@ export class Cutovers implements CutoversApi {
     this.#term.abort()
   }
 
-  async check(name: string, request: CutoverRequest): Promise<Readiness> {
+  check(name: string, request: CutoverRequest): Promise<Readiness> {
+    return this.#check(name, request, { createsMirrors: false })
+  }
+
+  async #check(
+    name: string,
+    request: CutoverRequest,
+    options: { readonly createsMirrors: boolean },
+  ): Promise<Readiness> {
     const { desired, topicConfigs, clock } = this.#context
     const { signal } = this.#term
     const link = requireLink(this.#context, name)
-    const unmirrored = this.#poll(link, request.selection)
+    const unmirrored = this.#poll(link, request.selection, options)
     // The check of topics reports a failure.
-    await unmirrored.catch(() => {})
+    const missing = await unmirrored.catch(() => [])
+    const prefix = link.configs.get('cluster.link.prefix') ?? ''
+    const coming = missing.flatMap(({ kind, sourceTopic }) =>
+      kind === 'due' && !options.createsMirrors ? prefix + sourceTopic : [],
+    )
     await retrySyncs(clock, this.#context.runtime(link.linkId), this.#engine.listGroupOffsets(name))
     const running = this.#runningTopics(link, request.selection)
-    const topics = 'names' in request.selection ? request.selection.names : running
+    const topics =
+      'names' in request.selection ? request.selection.names.filter(topic => !coming.includes(topic)) : running
     const viewOf = (topic: string) => desired.mirror(link.linkId, topic) && this.#engine.describeMirror(name, topic)
     const checked = {
       ...this.#open(link, running),
@@ -139,6 +152,7 @@ export class Cutovers implements CutoversApi {
       groupOffsets: this.#engine.listGroupOffsets(name),
       topicConfigs,
       unmirrored,
+      coming,
       cutover: desired.link(link.linkId)?.cutover,
     }
     const report = await checkReadiness(checked, request)
@@ -219,14 +233,20 @@ export class Cutovers implements CutoversApi {
   }
 
   /**
-   * Mirrors the selected topics that are newer than the link's last poll, and waits for the mirrors. Returns the topics
-   * that still have no mirror.
+   * Waits for the mirrors, and returns the selected topics that have none. With `createsMirrors`, it first mirrors
+   * those that are newer than the link's last poll.
    */
-  async #poll(link: LinkRecord, selection: MirrorSelection): Promise<UnmirroredTopic[]> {
+  async #poll(
+    link: LinkRecord,
+    selection: MirrorSelection,
+    { createsMirrors }: { readonly createsMirrors: boolean },
+  ): Promise<UnmirroredTopic[]> {
     const { clock, desired } = this.#context
     const { signal } = this.#term
     const known = new Set(this.#runningTopics(link, selection).filter(topic => desired.mirror(link.linkId, topic)))
-    const unmirrored = await pollTopics(this.#context, link, selection)
+    const unmirrored = await (createsMirrors
+      ? pollTopics(this.#context, link, selection)
+      : unmirroredTopics(this.#context, link, { selection }))
     const running = this.#runningTopics(link, selection)
     const isBehind = (topic: string): boolean => {
       if (!desired.mirror(link.linkId, topic)) return false
@@ -250,7 +270,7 @@ export class Cutovers implements CutoversApi {
   }
 
   async #plan(link: LinkRecord, request: CutoverRequest): Promise<CutoverRecord> {
-    const { checks, topics } = await this.check(link.name, request)
+    const { checks, topics } = await this.#check(link.name, request, { createsMirrors: true })
     const problem = checks.flatMap(({ findings }) => findings).find(({ status }) => preventsCutover(status, request))
     if (problem)
       throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${problem.subject}: ${problem.message}` })

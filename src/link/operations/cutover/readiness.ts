@@ -35,6 +35,8 @@ export interface CheckedLink extends CutoverLink {
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
   /** The source topics that match the selection, and have no mirror after a poll. */
   readonly unmirrored: Promise<readonly UnmirroredTopic[]>
+  /** The names of the mirrors that the cutover would create first. A dry run does not. */
+  readonly coming: readonly string[]
 }
 
 const LAG_MS_MAX = 10_000
@@ -82,7 +84,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...checkHandOver(await preview),
       ...(await sourceTopics),
     ]),
-    run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored)),
+    run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored, link)),
     run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX)),
     run('producers', 'WARNING', async () => {
       const rows = await preview
@@ -120,7 +122,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   return {
     ready: !checks.some(({ status }) => preventsCutover(status, request)),
     checkedTimeMs: link.clock.nowMs(),
-    topics: link.mirrors.map(({ mirrorTopic }) => mirrorTopic),
+    topics: [...link.coming, ...link.mirrors.map(({ mirrorTopic }) => mirrorTopic)],
     checks,
   }
 }
@@ -128,8 +130,9 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
 export const preventsCutover = (status: string, { strict = false }: CutoverRequest): boolean =>
   status === 'FAILED' || (strict && status === 'WARNING')
 
-function checkLink({ view, mirrorViews }: CheckedLink): Finding[] {
-  if (mirrorViews.size === 0) return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
+function checkLink({ view, mirrorViews, coming }: CheckedLink): Finding[] {
+  if (mirrorViews.size + coming.length === 0)
+    return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
   const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
   const tasks = view.tasks.filter(({ name }) => name !== 'SchemaSync')
   return tasks.flatMap(({ name, errors }) =>
@@ -234,9 +237,11 @@ function checkLeftoverBlocks({ view, cutover, mirrors }: CheckedLink, { blockWri
 
 const UNMIRRORED = { due: 'FAILED', blocked: 'WARNING', 'not-included': 'INFO' } as const
 
-const checkTopics = (unmirrored: readonly UnmirroredTopic[]): Finding[] =>
+const checkTopics = (unmirrored: readonly UnmirroredTopic[], { coming }: CheckedLink): Finding[] =>
   unmirrored.map(({ sourceTopic, kind, reason }) =>
-    finding(UNMIRRORED[kind], sourceTopic, `The source topic stays behind. ${reason}`),
+    kind === 'due' && coming.length > 0
+      ? finding('INFO', sourceTopic, 'The source topic is new. The cutover mirrors it first, and then checks it.')
+      : finding(UNMIRRORED[kind], sourceTopic, `The source topic stays behind. ${reason}`),
   )
 
 function checkUnsyncable(link: CheckedLink, preview: readonly AlterMirrorRow[]): Finding[] {

@@ -25,8 +25,8 @@ export async function retrySyncs(
   if (runtime?.health.state !== 'ACTIVE') return
   const hasUnsyncable = groupOffsets.some(({ state }) => UNSYNCABLE.has(state))
   const tasks = listedTasks
-    // The dry run of the promote runs a round of schema sync.
-    .filter(name => name !== 'SchemaSync')
+    // The dry run of the promote runs a round of schema sync, and only the cutover itself creates mirrors.
+    .filter(name => name !== 'SchemaSync' && name !== 'AutoCreateMirror')
     .filter(name => runtime.task(name)?.errors.length || (hasUnsyncable && GROUP_SYNCS.includes(name)))
   const runAll = () => Promise.all(tasks.map(name => runtime.task(name)?.runNow()))
   await withDeadline(clock, TIMEOUT_MS, runAll).catch(() => {})
