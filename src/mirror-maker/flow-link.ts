@@ -70,6 +70,13 @@ function checkRecordHandling(connector: Connector, report: Report): void {
   const transforms = report.take(connector, 'transforms')
   if (transforms?.value)
     report.error(transforms, 'A link copies records unchanged, so transforms and predicates have no equivalent.')
+  const isolation = report.take(connector, 'source.consumer.isolation.level', 'consumer.isolation.level')
+  if (isolation?.value.toLowerCase() === 'read_committed')
+    report.warn(
+      isolation,
+      'MirrorMaker leaves out aborted records, but a mirror has them, except in client mode. ' +
+        'Set isolation.level=read_committed for the consumers of the mirrors.',
+    )
   for (const key of ['key.converter', 'value.converter']) {
     const converter = report.take(connector, key)
     if (converter && !converter.value.endsWith('ByteArrayConverter'))
@@ -89,6 +96,8 @@ function taskOf(connector: Connector, report: Report, task: { name: string; key:
   return { isOn, configs, setting: enabled ?? interval }
 }
 
+const DEFAULT_REPLICATION_FACTOR = 2
+
 function creationConfigs(connector: Connector, report: Report): Configs {
   const refresh = taskOf(connector, report, {
     name: 'refresh.topics',
@@ -98,16 +107,17 @@ function creationConfigs(connector: Connector, report: Report): Configs {
   if (!refresh.isOn && refresh.setting)
     report.warn(refresh.setting, 'MirrorMaker looks for new topics only when it starts. The link keeps looking.')
   const factor = report.take(connector, 'replication.factor')
-  if (factor && factor.value !== '-1')
-    report.warn(
-      factor,
-      'A link has no replication factor. To choose one, list the topic under "mirrors" with replicationFactor.',
-    )
+  if (factor && !/^(-1|\+?[1-9]\d{0,3})$/.test(factor.value))
+    report.error(factor, `${factor.name} must be a whole number above 0, or -1.`)
+  const replicas = Number(factor?.value ?? DEFAULT_REPLICATION_FACTOR)
   const reset = report.take(connector, 'source.consumer.auto.offset.reset', 'consumer.auto.offset.reset')
-  const start = reset?.value.toLowerCase() ?? 'earliest'
-  if (reset && !/^(earliest|latest)$/.test(start))
-    report.warn(reset, 'Mirrors start at the earliest offset. Set mirror.start.offset.spec to start at a time.')
-  return { ...refresh.configs, ...(start === 'latest' && { 'mirror.start.offset.spec': start }) }
+  if (reset && reset.value.toLowerCase() !== 'earliest')
+    report.warn(
+      reset,
+      'Mirrors start at the earliest offset. MirrorMaker applied this setting only when it first saw a topic, so a ' +
+        'later start would leave out records that it has copied. To skip old records, set mirror.start.offset.spec.',
+    )
+  return { ...refresh.configs, ...(replicas > 0 && { 'mirror.replication.factor': replicas }) }
 }
 
 /** Kafka 4 has removed or hidden these, so a destination may refuse them. */

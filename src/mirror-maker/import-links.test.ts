@@ -105,20 +105,39 @@ test('a long list of names with dots stays within the limits of a property', () 
 test('a topic that is never created automatically is listed if the file names it', () =>
   deepEqual(dedicated('topics=_schemas,a').links[0]?.mirrors, ['_schemas']))
 
-test('intervals, the start offset and excluded topic configs are translated', () => {
+test('intervals and excluded topic configs are translated', () => {
   const { configs, warnings } = dedicated(
-    'A.consumer.auto.offset.reset=latest',
     'config.properties.exclude=retention.*,cleanup.policy',
     'sync.group.offsets.enabled=TRUE',
     'sync.group.offsets.interval.seconds=5',
   )
-  const keys = ['mirror.start.offset.spec', 'consumer.offset.sync.enable', 'consumer.offset.sync.ms']
+  const keys = ['consumer.offset.sync.enable', 'consumer.offset.sync.ms']
   deepEqual(
     keys.map(key => configs[key]),
-    ['latest', true, 5000],
+    [true, 5000],
   )
   doesNotMatch(String(configs['topic.config.sync.include']), /,retention/)
-  match(warnings, /^5: A link always syncs cleanup\.policy/m)
+  match(warnings, /^4: A link always syncs cleanup\.policy/m)
+})
+
+test('mirrors start at the earliest offset, because MirrorMaker applies auto.offset.reset only once', () => {
+  const { configs, warnings } = dedicated('A.consumer.auto.offset.reset=latest')
+  equal(configs['mirror.start.offset.spec'], undefined)
+  match(warnings, /^4: Mirrors start at the earliest offset/m)
+})
+
+test("the replication factor is kept, and so is MirrorMaker's default of 2", () => {
+  const lines = ['', 'replication.factor=2', 'A->B.replication.factor=3', 'replication.factor=-1']
+  deepEqual(
+    lines.map(line => dedicated(line).configs['mirror.replication.factor']),
+    [2, 2, 3, undefined],
+  )
+  match(dedicated('replication.factor=0').errors, /^4: replication.factor must be a whole number/)
+})
+
+test('read_committed must move to the consumers', () => {
+  match(dedicated('A.consumer.isolation.level=read_committed').warnings, /^4: .*Set isolation.level=read_committed/m)
+  doesNotMatch(dedicated('A.consumer.isolation.level=read_uncommitted').all, /isolation/)
 })
 
 test('ACL sync is enabled only if its filters cover no other topics', () => {

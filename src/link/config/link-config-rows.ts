@@ -6,7 +6,15 @@ import {
   identityRows,
   ms,
 } from '../../client/properties/client-config-rows.ts'
-import { booleanRow, type ConfigRow, enumRow, intRow, listRow, stringRow } from '../../core/config-rows.ts'
+import {
+  booleanRow,
+  type ConfigRow,
+  ConfigValueError,
+  enumRow,
+  intRow,
+  listRow,
+  stringRow,
+} from '../../core/config-rows.ts'
 import { aclFiltersRow } from './acl-filters.ts'
 import { includeListProblem, prefixProblem } from './config-values.ts'
 import { nameFiltersRow } from './name-filters.ts'
@@ -22,6 +30,13 @@ export const defaultIncludedTopicConfigs = [
   'min.compaction.lag.ms',
   'max.compaction.lag.ms',
 ] as const
+
+const factorRow = intRow({
+  default: -1,
+  min: -1,
+  max: 32_767,
+  doc: "Replication factor of auto-created mirrors, and of others without one. -1 is the cluster's default. A standalone node ignores it.",
+})
 
 const generalRows = {
   ...identityRows,
@@ -112,6 +127,14 @@ const syncRows = {
     'JSON filters that select the topics to mirror automatically.',
   ),
   'auto.create.mirror.topics.interval.ms': ms(300_000, 'Interval between checks for new source topics.', 1000),
+  'mirror.replication.factor': {
+    ...factorRow,
+    parse: (text: string): number => {
+      const factor = factorRow.parse(text)
+      if (factor === 0) throw new ConfigValueError("must be at least 1, or -1 for the cluster's default")
+      return factor
+    },
+  },
   'mirror.start.offset.spec': {
     type: 'string',
     default: 'earliest',

@@ -41,6 +41,7 @@ export class FakeCluster {
   /** Principals of which ACLs are neither created nor deleted, and of whom it was tried. */
   readonly refusedAcls = new Set<string>()
   /** Names of topics that a policy forbids. */
+  readonly requestedFactors = new Map<string, number>()
   readonly refusedTopics = new Set<string>()
   /** The results of the next creations. */
   readonly creationFailures: CreateTopicFailure[] = []
@@ -293,6 +294,7 @@ export class FakeCluster {
     { validateOnly }: { validateOnly: boolean },
   ): Promise<CreateTopicResult> {
     const { name, partitions, configs } = request
+    this.requestedFactors.set(name, request.replicationFactor)
     const reason = this.creationFailures.shift()
     if (reason) return { ok: false, reason, message: reason }
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }

@@ -63,6 +63,8 @@ export interface Destination {
   readonly takeover?: object | undefined
   /** Absent if the log that the appender reports is all that the cluster holds. */
   readonly replication?: Replication | undefined
+  /** True if the cluster is one broker, and can never be more. */
+  readonly isStandalone?: boolean
   /** Learns of topics that clients have deleted or created. Never rejects. Absent if the node learns that at once. */
   refreshTopics?(): Promise<void>
   /** Why this node's metadata may be outdated, with the remedy. Absent if it is always current. */

@@ -1,5 +1,5 @@
 /** Mirrors that nobody creates by name: what appears by itself, what does not and why, and what comes back. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
@@ -274,5 +274,13 @@ test('what goes on failing is tried ever more seldom', async () => {
     await fixture.settle()
   }
   ok(rounds >= 6 && rounds <= 12, `${rounds} rounds in four minutes`)
+  await fixture.engine.stop()
+})
+
+test("a mirror without a replication factor of its own gets the link's", async () => {
+  const fixture = await linked(['auto', 'named'], enabled(topicFilters(['auto']), { 'mirror.replication.factor': '2' }))
+  await fixture.engine.createMirror('west', { ...mirrorRequest('named'), replicationFactor: 3 })
+  deepEqual(Object.fromEntries(fixture.cluster.requestedFactors), { auto: 2, named: 3 })
+  await rejects(alter(fixture, { 'mirror.replication.factor': '0' }), /must be at least 1/)
   await fixture.engine.stop()
 })

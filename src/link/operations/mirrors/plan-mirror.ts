@@ -97,7 +97,9 @@ export async function planDiscovered(
       sourceTopicId: topic.topicId,
       sourceClusterId,
       sinceMs: context.clock.nowMs(),
-      replicationFactor: request.replicationFactor ?? -1,
+      replicationFactor:
+        request.replicationFactor ??
+        (context.destination.isStandalone ? -1 : configs.must('mirror.replication.factor')),
       configs: new Map([...copied.overrides, ...request.configs]),
       startOffsets: await readStartOffsets(subject, topic),
     },
