@@ -63,6 +63,14 @@ export interface LinkDefinition {
   readonly syncedTopicConfigs: readonly string[]
 }
 
+export interface CheckedDefinition extends LinkDefinition {
+  readonly mirrorErrors: (string | null)[]
+  readonly mirrorPreviews: string[]
+  readonly recreatedTopics: string[]
+  /** The topics of this cluster that have the name of a mirror which auto-creation should add. Null if unknown. */
+  readonly conflictingTopics: string[] | null
+}
+
 export interface DefinitionRequest extends Pick<CreateLinkRequest, 'name' | 'configs'> {
   readonly newMirrors: readonly CreateMirrorRequest[]
   /** Topics of this cluster that the caller deletes before it creates the new mirrors. */
@@ -349,9 +357,7 @@ export interface LinkEngine {
   ): Promise<{ readonly warnings: readonly string[] }>
   describeDefinition(link: string): LinkDefinition
   /** Changes nothing. Rejects if the properties are invalid, and returns an error or null for each new mirror. */
-  checkDefinition(
-    request: DefinitionRequest,
-  ): Promise<LinkDefinition & { mirrorErrors: (string | null)[]; mirrorPreviews: string[]; recreatedTopics: string[] }>
+  checkDefinition(request: DefinitionRequest): Promise<CheckedDefinition>
   /** All links when `link` is undefined. */
   listMirrors(filter: { link: string | undefined; status: string | undefined }): MirrorView[]
   describeMirror(link: string, topic: string): MirrorView

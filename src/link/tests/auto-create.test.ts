@@ -284,3 +284,23 @@ test("a mirror without a replication factor of its own gets the link's", async (
   await rejects(alter(fixture, { 'mirror.replication.factor': '0' }), /must be at least 1/)
   await fixture.engine.stop()
 })
+
+test('the check of a definition and the health name an existing topic that blocks a mirror', async () => {
+  const fixture = await linked([], {})
+  for (const topic of ['taken', 'unselected']) fixture.cluster.addTopic(topic, 1)
+  for (const topic of ['free', 'taken', 'unselected']) fixture.source.addTopic(topic, 1)
+  const configs = enabled(topicFilters(['free'], ['taken']))
+  const conflicts = async (name: string, ...deleted: string[]) => {
+    const request = { ...linkRequest(name, configs), newMirrors: [], deletedTopics: new Set(deleted) }
+    return (await fixture.engine.checkDefinition(request)).conflictingTopics
+  }
+  deepEqual(
+    [await conflicts('new'), await conflicts('west'), await conflicts('west', 'taken')],
+    [['taken'], ['taken'], []],
+  )
+  await alter(fixture, configs)
+  match(JSON.stringify(fixture.engine.describeLink('west').health.reasons), /TASK_FAILING.*taken/)
+  fixture.cluster.deleteTopic('taken')
+  deepEqual(await conflicts('west'), [])
+  await fixture.engine.stop()
+})

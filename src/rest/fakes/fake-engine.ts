@@ -94,7 +94,14 @@ export class FakeEngine implements LinkEngine {
   }
 
   async checkDefinition({ configs }: Pick<CreateLinkRequest, 'configs'>) {
-    return { configs, syncedTopicConfigs: [], mirrorErrors: [], mirrorPreviews: [], recreatedTopics: [] }
+    return {
+      configs,
+      syncedTopicConfigs: [],
+      mirrorErrors: [],
+      mirrorPreviews: [],
+      recreatedTopics: [],
+      conflictingTopics: [],
+    }
   }
 
   async alterLinkConfigs(name: string, changes: readonly LinkConfigChange[], options: { validateOnly: boolean }) {

@@ -43,6 +43,7 @@ export function linkDefinitionRoutes(app: RestApp, context: RestContext): void {
         mirror_errors: checked.mirrorErrors,
         ...(checked.mirrorPreviews.length > 0 ? { mirror_previews: checked.mirrorPreviews } : {}),
         recreated_topics: checked.recreatedTopics,
+        conflicting_topics: checked.conflictingTopics,
       }
     },
   )

@@ -28,5 +28,7 @@ export const CheckedDefinitionData = Type.Object({
   mirror_previews: Type.Optional(Type.Array(Type.String())),
   /** Those of `deleted_topics` that the link would auto-create again with these properties. */
   recreated_topics: Type.Optional(Type.Array(Type.String())),
+  /** Topics of this cluster that keep auto-creation from mirroring a selected topic. Null if the source was not listed. */
+  conflicting_topics: Type.Optional(nullable(Type.Array(Type.String()))),
 })
 export type CheckedDefinitionData = Static<typeof CheckedDefinitionData>

@@ -10,6 +10,7 @@ import {
 import { linkPath, topicPath } from '../../../admin/resource-paths.ts'
 import { RestFailure } from '../../../admin/rest-failure.ts'
 import { forEachBounded } from '../../../core/bounded-work.ts'
+import { listed } from '../../../core/listed.ts'
 import { withOrigins } from '../../../core/property-origins.ts'
 import type { TopicConfigDataList } from '../../../rest/schemas/configs.ts'
 import type { CheckedDefinitionData, LinkDefinitionData } from '../../../rest/schemas/link-definition.ts'
@@ -57,7 +58,7 @@ export interface LinkPlan {
   readonly mirrors: MirrorChange[]
   /** Each one prevents the whole apply. */
   readonly problems: string[]
-  /** Failed mirrors and links. They need an operator, but do not prevent other changes. */
+  /** Failed mirrors and links, and mirrors that cannot be auto-created. They need an operator, but do not prevent other changes. */
   readonly failures: string[]
   readonly warnings: string[]
 }
@@ -160,8 +161,8 @@ async function planLink(planning: Planning, plan: LinkPlan, existing: Existing |
   if (clusterId !== undefined && actualId !== undefined && clusterId !== actualId)
     plan.problems.push(`${origin}: link "${name}" connects to cluster ${actualId}, and its clusterId cannot change`)
   const mirrors = existing?.mirrors ?? new Map<string, MirrorData>()
-  const listed = new Set(declared.map(({ topic }) => topic))
-  const unlisted = [...mirrors.keys()].filter(topic => !listed.has(topic) && stateOf(mirrors.get(topic)) !== 'STOPPED')
+  const named = new Set(declared.map(({ topic }) => topic))
+  const unlisted = [...mirrors.keys()].filter(topic => !named.has(topic) && stateOf(mirrors.get(topic)) !== 'STOPPED')
   if (state === 'deleted') {
     plan.link = { action: 'delete', configs: [] }
     for (const topic of [...unlisted, ...declared.filter(keepsMirroring).map(mirror => mirror.topic)])
@@ -201,6 +202,14 @@ async function checkDefinition(
   plan.configs = checked.configs
   plan.problems.push(...added.flatMap((mirror, index) => located(mirror, checked.mirror_errors[index] ?? '')))
   plan.warnings.push(...(checked.mirror_previews ?? []))
+  const { conflicting_topics: conflicts = [] } = checked
+  if (conflicts === null)
+    plan.warnings.push(`The source of link "${name}" could not be listed, so some topics may lack a mirror.`)
+  else if (conflicts.length > 0)
+    plan.failures.push(
+      `Link "${name}" cannot mirror ${listed(conflicts)}, because this cluster has topics of these names. ` +
+        'Delete them here, exclude them in auto.create.mirror.topics.filters, or give the link a prefix.',
+    )
   const recreated = new Set(checked.recreated_topics)
   for (const mirror of declared.filter(one => one.state === 'deleted' && recreated.has(prefixOf(plan) + one.topic)))
     plan.problems.push(recreation(mirror, name, prefixOf(plan) + mirror.topic))

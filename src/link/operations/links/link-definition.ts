@@ -2,7 +2,7 @@
 
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { OperationalError } from '../../../core/errors.ts'
-import type { DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
+import type { CheckedDefinition, DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { declaredConfigs, parseDeclaredConfigs } from '../../config/declared-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
@@ -14,6 +14,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import { tryCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
+import { takenNames } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
 import { returningTopic } from './source-topics.ts'
@@ -31,10 +32,7 @@ export function definitionOf(stored: ReadonlyMap<string, string>, secrets: Secre
 }
 
 /** The link need not exist. The source is contacted only if necessary, so that a failover works without it. */
-export async function checkDefinition(
-  context: Context,
-  request: DefinitionRequest,
-): Promise<LinkDefinition & { mirrorErrors: (string | null)[]; mirrorPreviews: string[]; recreatedTopics: string[] }> {
+export async function checkDefinition(context: Context, request: DefinitionRequest): Promise<CheckedDefinition> {
   const existing = context.desired.linkByName(request.name)
   const configs = parseDeclaredConfigs(request.configs, existing?.configs ?? new Map(), context.secrets)
   assertSupported(context.destination, configs)
@@ -51,7 +49,19 @@ export async function checkDefinition(
   )
   const checks = needsSource ? await checkAtSource(context, request, configs) : []
   const mirrorPreviews = checks.flatMap(({ preview }) => preview)
-  return { ...wanted, recreatedTopics, mirrorErrors: checks.map(({ error }) => error), mirrorPreviews }
+  const isListed =
+    configs.must('link.mode') !== 'SOURCE' &&
+    configs.must('auto.create.mirror.topics.enable') &&
+    !configs.must('cluster.link.paused')
+  const taken = isListed ? await takenNames(context, { name: request.name, configs }) : []
+  const conflictingTopics = taken?.filter(topic => !request.deletedTopics.has(topic)) ?? null
+  return {
+    ...wanted,
+    recreatedTopics,
+    conflictingTopics,
+    mirrorErrors: checks.map(({ error }) => error),
+    mirrorPreviews,
+  }
 }
 
 /** Connects with the new properties, and runs the checks of a mirror's creation for each new mirror. */
