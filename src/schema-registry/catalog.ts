@@ -10,7 +10,16 @@ export interface Entry extends VersionName {
   readonly digest: string
   readonly references: readonly VersionName[]
   readonly isDeleted: boolean
+  readonly guid: string | undefined
+  /** The optional parts that are not empty. A registry may accept one, and discard it. */
+  readonly extras: readonly Extra[]
 }
+
+const EXTRAS = ['ruleSet', 'metadata'] as const
+type Extra = (typeof EXTRAS)[number]
+
+const hasContent = (value: unknown): boolean =>
+  typeof value === 'object' ? Object.values(value ?? {}).some(hasContent) : value !== undefined
 
 /** By version. */
 export type Entries = ReadonlyMap<number, Entry>
@@ -119,10 +128,11 @@ export class Catalog {
   }
 
   #entryOf(found: SchemaVersion): Entry {
-    const { subject, version, id } = found
+    const { subject, version, id, guid } = found
     const { schema, schemaType, references, metadata, ruleSet } = this.#translate(found)
     const digest = hash('sha256', JSON.stringify([schemaType, references, metadata, ruleSet]) + schema, 'base64')
-    return { subject, version, id, digest, references: found.references, isDeleted: false }
+    const extras = EXTRAS.filter(name => hasContent(found[name]))
+    return { subject, version, id, guid, extras, digest, references: found.references, isDeleted: false }
   }
 }
 

@@ -24,7 +24,12 @@ export interface Schema {
 
 export interface SchemaVersion extends Schema, VersionName {
   readonly id: number
+  /** A hash of the schema, which serializers can write in place of the id. Only newer registries have it. */
+  readonly guid?: string | undefined
 }
+
+/** The settings of a subject, or the global ones. `compatibilityLevel` is one of them. */
+export type RegistryConfig = Readonly<Record<string, unknown>>
 
 const SUBJECTS_PER_PAGE = 10_000
 const SCHEMAS_PER_PAGE = 1000
@@ -119,13 +124,18 @@ export class RegistryClient {
     return this.compatibility()
   }
 
-  /** Undefined if the subject has no level of its own. */
-  async ownCompatibility(subject: string): Promise<unknown> {
-    return Object(await orAbsent(this.#http.request('GET', `/config/${segment(subject)}`), {})).compatibilityLevel
+  /** The subject's own settings, or without one the global settings. Empty if there are none. */
+  async config(subject?: string): Promise<RegistryConfig> {
+    const path = subject === undefined ? '/config' : `/config/${segment(subject)}`
+    // A user may be limited to some subjects.
+    const config = Object(
+      await orAbsent(this.#http.request('GET', path), {}, subject === undefined ? [403, 404] : [404]),
+    )
+    return Object.fromEntries(Object.entries(config).filter(([, value]) => value !== null))
   }
 
-  async setCompatibility(subject: string, compatibility: string): Promise<void> {
-    await this.#http.request('PUT', `/config/${segment(subject)}`, { compatibility })
+  async setConfig(subject: string, { compatibilityLevel: compatibility, ...others }: RegistryConfig): Promise<void> {
+    await this.#http.request('PUT', `/config/${segment(subject)}`, { ...others, compatibility })
   }
 
   async isImporting(subject: string): Promise<boolean> {
@@ -170,7 +180,7 @@ export class RegistryClient {
   }
 
   #schemaVersionOf(item: unknown): SchemaVersion {
-    const { id, schema, schemaType, references, metadata, ruleSet } = Object(item)
+    const { id, guid, schema, schemaType, references, metadata, ruleSet } = Object(item)
     const list: unknown = references ?? []
     if (!isVersionName(item) || !Number.isInteger(id) || typeof schema !== 'string') throw this.#invalid('schema')
     if (!Array.isArray(list) || !list.every(isVersionName)) throw this.#invalid('list of references')
@@ -179,6 +189,7 @@ export class RegistryClient {
       subject,
       version: item.version,
       id,
+      guid: typeof guid === 'string' ? guid : undefined,
       schema,
       schemaType: String(schemaType ?? 'AVRO'),
       references: list.map(reference => ({

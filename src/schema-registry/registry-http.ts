@@ -36,6 +36,8 @@ export class RefusedRequest extends SchemaSyncError {
 const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
 const RESPONSE_BYTES_MAX = 32 * 1024 * 1024
 const DETAIL_CHARS_MAX = 300
+/** Confluent Cloud allows 75 reads and 25 writes a second, for all of its users together. */
+const WRITE_TURNS = 3
 const ATTEMPTS_MAX = 4
 const BACKOFF_MS = 250
 const RETRY_AFTER_MS_MAX = 600_000
@@ -92,7 +94,7 @@ export class RegistryHttp {
     const { access, agent, signal } = this.#session
     const operation = `${method} ${path.replace(/\?.*/, '')}`
     for (let attempt = 1; ; attempt++) {
-      await this.#awaitTurn(signal)
+      await this.#awaitTurn(method === 'GET' ? 1 : WRITE_TURNS, signal)
       let response: Response
       try {
         response = await this.#exchange({ access, agent, signal }, { method, path, body })
@@ -111,7 +113,7 @@ export class RegistryHttp {
     }
   }
 
-  async #awaitTurn(signal: AbortSignal): Promise<void> {
+  async #awaitTurn(turns: number, signal: AbortSignal): Promise<void> {
     do {
       const nowMs = this.#clock.monotonicMs()
       const throttledMs = this.#throttledUntilMs - nowMs
@@ -121,7 +123,7 @@ export class RegistryHttp {
           `the ${this.side} registry is overloaded and requested a pause (Retry-After); the sync continues after it`,
         )
       const turnMs = Math.max(nowMs, this.#nextRequestMs, this.#throttledUntilMs)
-      this.#nextRequestMs = turnMs + 1000 / this.#settings.requestsPerSecondMax
+      this.#nextRequestMs = turnMs + (turns * 1000) / this.#settings.requestsPerSecondMax
       if (turnMs - nowMs >= 1) await sleep(this.#clock, turnMs - nowMs, signal)
       signal.throwIfAborted()
     } while (this.#throttledUntilMs - this.#clock.monotonicMs() >= 1)

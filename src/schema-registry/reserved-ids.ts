@@ -118,14 +118,20 @@ async function importPlaceholder({ destination: { client } }: RegistryPair, sche
       `the destination registry has no contexts, so it cannot hold the context "${contextOf(subject)}"; ` +
         'sync only subjects of the default context, into the default context',
     )
-  let assigned: number
-  try {
-    await client.startImport(subject)
-    assigned = await client.register(schema)
-  } catch (error) {
+  const explained = (error: unknown): never => {
     const isUnsupported = error instanceof RefusedRequest && [400, 404, 405, 422, 501].includes(error.status ?? 0)
     throw isUnsupported ? idsIgnored(error.message) : error
   }
+  await client.startImport(subject).catch(explained)
+  const assigned = await client.register(schema).catch(async error => {
+    if (!(error instanceof RefusedRequest && error.status === 422 && (await client.isImporting(subject))))
+      return explained(error)
+    await client.endImport(subject)
+    throw new SchemaSyncError(
+      'rejected',
+      `${error.message}; if it has reached its limit of schemas, raise the limit or delete some`,
+    )
+  })
   if (assigned !== id) throw idsIgnored(`it assigned the id ${assigned} to a schema that was imported with ${id}`)
   if (!(await client.versions(subject, { deleted: true })).includes(version))
     throw idsIgnored('it assigned another version to an imported schema')

@@ -149,6 +149,64 @@ test('a destination that reformats schemas is in sync, also after a restart', as
   deepStrictEqual(writesOf(destination), [])
 })
 
+test("a subject keeps the destination's global settings, and gets a level only if it needs one", async t => {
+  const { source, destination, failures } = await syncFixture(t)
+  destination.configs.set('', { normalize: true })
+  for (const subject of ['same', 'strict', 'earlier']) source.register(subject, subject)
+  source.levels.set('strict', 'FULL')
+  destination.levels.set('earlier', 'BACKWARD')
+  deepStrictEqual(await failures(), {})
+  deepStrictEqual(
+    ['same', 'strict', 'earlier'].map(subject => destination.configOf(subject)),
+    ['BACKWARD', 'FULL', 'BACKWARD'].map(compatibilityLevel => ({ normalize: true, compatibilityLevel })),
+  )
+  strictEqual(destination.levels.has('same'), false)
+  destination.requests.length = 0
+  await failures()
+  deepStrictEqual(writesOf(destination), [])
+})
+
+test('a discarded rule fails its subject with that reason, also after a restart, and later versions follow', async t => {
+  const { source, destination, round, restart } = await syncFixture(t)
+  Object.assign(destination, { discardsRules: true, keepsSettings: true })
+  source.register('cards', { schema: 'card', ruleSet: { domainRules: [{ name: 'encrypt', type: 'ENCRYPT' }] } })
+  source.register('plain', { schema: 'plain', ruleSet: { domainRules: [] } })
+  for (const versions of [1, 2]) {
+    const [cards, plain] = await round()
+    match(cards?.error?.message ?? '', /has discarded the ruleSet of version 1/)
+    deepStrictEqual([cards?.versions, cards?.syncedVersions, plain?.error], [versions, versions - 1, undefined])
+    deepStrictEqual(contentOf(destination), contentOf(source))
+    source.register('cards', 'later')
+    restart()
+  }
+})
+
+test('a copy with another guid fails its subject, unless the link ignores guids', async t => {
+  for (const ignoresGuids of [false, true]) {
+    const { source, destination, round } = await syncFixture(t, { ignoresGuids })
+    source.hasGuids = destination.hasGuids = true
+    destination.format = schema => schema.toUpperCase()
+    for (const schema of ['SAME', 'normalized']) source.register(schema, schema)
+    for (const _ of [1, 2])
+      deepStrictEqual(
+        (await round()).map(({ error }) => /has another guid/.test(error?.message ?? '')),
+        [false, !ignoresGuids],
+      )
+  }
+})
+
+test('a full registry is not reported as one that cannot import', async t => {
+  const { source, destination, preflight, round } = await syncFixture(t)
+  source.register('orders', 'order')
+  destination.versionsMax = 0
+  for (const call of [preflight, round])
+    await rejects(call(), {
+      failure: 'rejected',
+      message: /limit is reached\); if it has reached its limit of schemas/,
+    })
+  deepStrictEqual([...destination.modes.keys()], [''])
+})
+
 test('a round repairs a lost version, a deleted version and a changed mode', async t => {
   const { source, destination, failures } = await syncFixture(t)
   for (const subject of ['lost', 'deleted', 'opened']) source.register(subject, subject)
@@ -200,7 +258,7 @@ test('a new process completes a round that was interrupted at any write', async 
   }
 })
 
-test('a round over 10,000 unchanged versions takes 120 requests', async t => {
+test('a round over 10,000 unchanged versions takes 121 requests', async t => {
   const { source, destination, round } = await syncFixture(t)
   for (let id = 1; id <= 10_000; id++) {
     const subject = `subject-${Math.ceil(id / 50)}`
@@ -214,7 +272,7 @@ test('a round over 10,000 unchanged versions takes 120 requests', async t => {
   source.levels.set('subject-200', 'NONE')
   const results = await round()
   strictEqual(results.filter(({ syncedVersions, error }) => syncedVersions === 50 && !error).length, 200)
-  deepStrictEqual([source.requests.length, destination.requests.length], [55, 65])
+  deepStrictEqual([source.requests.length, destination.requests.length], [55, 66])
   deepStrictEqual(writesOf(destination), [])
 
   await round({ isUrgent: subject => subject === 'subject-200' })

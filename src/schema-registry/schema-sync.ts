@@ -34,7 +34,8 @@ export function openSchemaSync(settings: SchemaSyncSettings, environment: Regist
 
   const scan = async (): Promise<void> => {
     await mapAll([pair.source, pair.destination], ({ catalog }) => catalog.scan())
-    checks.noteGlobalLevel(await pair.source.client.compatibility())
+    pair.globalConfig = await pair.destination.client.config()
+    checks.noteGlobalSettings(JSON.stringify([await pair.source.client.compatibility(), pair.globalConfig]))
     await removeAbandonedProbes(pair, clock.nowMs())
   }
 

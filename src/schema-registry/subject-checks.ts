@@ -7,18 +7,18 @@ interface CheckedSubject {
 }
 
 const CHECKS_PER_ROUND = 10
-/** For subjects that were not checked since the start of the process, or since the global level changed. */
+/** For subjects that were not checked since the start of the process, or since a global setting changed. */
 const FIRST_CHECKS_PER_ROUND = 200
 
 export class SubjectChecks {
   /** The subject that was checked longest ago comes first. */
   #checked = new Set<string>()
   #failed = new Set<string>()
-  #globalLevel: string | undefined
+  #globalSettings: string | undefined
 
-  noteGlobalLevel(level: string): void {
-    if (level !== this.#globalLevel) this.#checked.clear()
-    this.#globalLevel = level
+  noteGlobalSettings(settings: string): void {
+    if (settings !== this.#globalSettings) this.#checked.clear()
+    this.#globalSettings = settings
   }
 
   /** The subjects to compare one by one: those whose turn it is, and those that failed in the last round. */

@@ -1,4 +1,5 @@
 /** Brings one subject of the destination in sync during one round. Every step can be repeated after a crash. */
+import { isDeepStrictEqual } from 'node:util'
 import { SchemaSyncError } from '../link/ports/index.ts'
 import type { Entries, Entry } from './catalog.ts'
 import type { VersionName } from './registry-client.ts'
@@ -152,11 +153,25 @@ export class SubjectCopy {
     const { source, destination } = this.#pair
     const { client } = destination
     await this.#lock()
-    // The destination's global level also serves other subjects, so the source's is set on each subject.
-    const level = await source.client.compatibility(this.subject)
-    if (level !== (await client.ownCompatibility(this.destinationSubject)))
-      await client.setCompatibility(this.destinationSubject, level)
+    const compatibilityLevel = await source.client.compatibility(this.subject)
+    const own = await client.config(this.destinationSubject)
+    // Any setting of a subject hides all global ones, so a subject that needs another level repeats them.
+    const { alias: _alias, ...inherited } = this.#pair.globalConfig
+    const present = Object.keys(own).length > 0 ? own : inherited
+    const wanted = { ...inherited, ...own, compatibilityLevel }
+    if (!isDeepStrictEqual(present, wanted)) await client.setConfig(this.destinationSubject, wanted)
     this.#isConfigured = true
+  }
+
+  /** Compares what the destination has stored. It comes last, because a flaw must not keep schemas from the records. */
+  checkStored(): void {
+    for (const original of this.#originals ?? []) {
+      const copy = this.has(original.version) ? this.#copies.get(original.version) : undefined
+      const flaw = copy && this.#pair.flawOf(original, copy)
+      if (flaw === undefined) continue
+      this.#synced.delete(original.version)
+      this.error ??= new SchemaSyncError('rejected', flaw)
+    }
   }
 
   async #lock(): Promise<void> {

@@ -38,6 +38,7 @@ export async function runRound(
   const due = checks.dueForFirstCheck(copies.map(({ subject }) => subject))
   await forEach(copies, copy => copy.configure(due.has(copy.subject)))
   checks.record(unreleased)
+  for (const copy of copies) copy.checkStored()
 
   return unreleased.map(({ subject, destinationSubject, references, versions, syncedVersions, error }) => ({
     subject,

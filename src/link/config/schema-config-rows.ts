@@ -39,11 +39,15 @@ export const schemaConfigRows = {
       /^([\w-]+(\.[\w-]+)*)?$/.test(text) ? undefined : 'must be a name such as west, without dots or colons around it',
     doc: "Context of the destination's registry that receives the subjects. If empty, they keep their context.",
   }),
+  'schema.sync.guid.check.enable': booleanRow({
+    default: true,
+    doc: 'Fails a subject whose copies have other guids. Disable it only if no record carries a guid in place of an id.',
+  }),
   'schema.sync.request.timeout.ms': ms(10_000, 'Timeout of a request to a schema registry.', 100),
   'schema.sync.max.requests.per.second': intRow({
-    default: 100,
+    default: 50,
     min: 1,
-    doc: 'Maximum rate of requests to each schema registry.',
+    doc: 'Maximum rate of requests to each schema registry. A write counts three times.',
   }),
   ...rowsOf('source'),
   ...rowsOf('destination'),

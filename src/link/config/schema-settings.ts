@@ -22,6 +22,7 @@ export function schemaSyncSettings(configs: LinkConfigs): SchemaSyncSettings {
     // Serializers derive the subject from the mirror topic's name.
     rename: subject => (topicOfSubject(subject) === undefined ? subject : `${prefix}${subject}`),
     requestTimeoutMs: configs.must('schema.sync.request.timeout.ms'),
+    ignoresGuids: !configs.must('schema.sync.guid.check.enable'),
     requestsPerSecondMax: configs.must('schema.sync.max.requests.per.second'),
   }
 }

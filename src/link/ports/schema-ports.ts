@@ -20,8 +20,10 @@ export interface SchemaSyncSettings {
   readonly context: string | undefined
   /** Changes a subject's name, without its context. It also applies to references. */
   readonly rename?: (name: string) => string
+  /** Accepts copies with another guid. */
+  readonly ignoresGuids?: boolean
   readonly requestTimeoutMs: number
-  /** For each registry. */
+  /** For each registry. A request that changes something counts three times. */
   readonly requestsPerSecondMax: number
 }
 

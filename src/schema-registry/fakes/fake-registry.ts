@@ -1,4 +1,5 @@
 /** A schema registry on a local port. It enforces the preconditions of IMPORT mode, references and deletes. */
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer, type ServerOptions } from 'node:https'
@@ -28,7 +29,10 @@ export class FakeRegistry extends FakeSchemas {
     const [root, subject = '', ...rest] = url.pathname.split('/').slice(1).map(decodeURIComponent)
     const flag = (name: string) => url.searchParams.get(name) === 'true'
     const visible = (name?: string) => this.versionsOf(name).filter(one => flag('deleted') || !one.isDeleted)
-    const shown = ({ isDeleted: _, ...fields }: { isDeleted: boolean }) => fields
+    const shown = ({ isDeleted: _, ...fields }: StoredVersion) => {
+      const content = JSON.stringify([fields.schema, fields.references ?? [], fields.metadata, fields.ruleSet])
+      return this.hasGuids ? { ...fields, guid: hash('md5', content) } : fields
+    }
     const page = <T>(items: T[]) => {
       if (this.listing === 'unpaged') return items
       const offset = Number(url.searchParams.get('offset'))
@@ -74,10 +78,14 @@ export class FakeRegistry extends FakeSchemas {
         return this.softDelete(subject, Number(rest[1]))
       case 'GET config':
       case 'GET config/S':
-        return { compatibilityLevel: inherited(this.levels, subject, flag('defaultToGlobal'), 40408) }
-      case 'PUT config/S':
-        this.levels.set(subject, body.compatibility)
+        inherited(this.levels, subject, flag('defaultToGlobal'), 40408)
+        return this.configOf(subject)
+      case 'PUT config/S': {
+        const { compatibility, ...others } = body
+        this.levels.set(subject, compatibility)
+        this.configs.set(subject, { ...this.configs.get(subject), ...others })
         return body
+      }
       case 'GET mode/S':
         return { mode: inherited(this.modes, subject, flag('defaultToGlobal'), 40409) }
       case 'PUT mode/S':

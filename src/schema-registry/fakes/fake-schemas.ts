@@ -29,10 +29,20 @@ export class Refusal extends Error {
   }
 }
 
+const hasRules = (ruleSet: unknown): boolean => Object.values(ruleSet ?? {}).flat().length > 0
+
 export class FakeSchemas {
   /** By subject. The global setting has the name ''. */
   readonly modes = new Map([['', 'READWRITE']])
   readonly levels = new Map([['', 'BACKWARD']])
+  /** The settings beside the level. Those of a subject, or its level, hide all global ones. */
+  readonly configs = new Map<string, Record<string, unknown>>()
+  /** As in the community edition of Confluent Schema Registry. */
+  discardsRules = false
+  /** Confluent Schema Registry 8 keeps the mode and the level of a subject without live versions. */
+  keepsSettings = false
+  hasGuids = false
+  versionsMax = Number.POSITIVE_INFINITY
   /** Fields of an import that are accepted and then ignored. */
   ignored: readonly ('id' | 'version')[] = []
   /** The form in which a schema's text is stored and compared. */
@@ -51,13 +61,19 @@ export class FakeSchemas {
 
   isEqual(stored: Registration, given: Registration): boolean {
     const keyOf = ({ schema, schemaType = 'AVRO', references = [], metadata, ruleSet }: Registration) =>
-      JSON.stringify([this.format(schema), schemaType, references, metadata, ruleSet])
+      JSON.stringify([this.format(schema), schemaType, references, metadata, hasRules(ruleSet) ? ruleSet : undefined])
     return keyOf(stored) === keyOf(given)
+  }
+
+  configOf(subject: string): Record<string, unknown> {
+    const name = this.levels.has(subject) || this.configs.has(subject) ? subject : ''
+    return { ...this.configs.get(name), compatibilityLevel: this.levels.get(name) }
   }
 
   /** Returns the id. */
   register(subject: string, registration: string | Registration): number {
-    const given = typeof registration === 'string' ? { schema: registration } : registration
+    const sent = typeof registration === 'string' ? { schema: registration } : registration
+    const given: Registration = this.discardsRules ? { ...sent, ruleSet: undefined } : sent
     const mode = this.modes.get(subject) ?? this.modes.get('')
     if (mode !== (given.id === undefined ? 'READWRITE' : 'IMPORT'))
       throw new Refusal(42205, `Subject ${subject} is in ${mode} mode`)
@@ -72,6 +88,7 @@ export class FakeSchemas {
       throw new Refusal(42205, `Overwrite new schema with id ${id} is not permitted`)
     const versions = this.versionsOf(subject)
     if (versions.some(one => one.id === id && !one.isDeleted)) return id
+    if (this.versionsOf().length >= this.versionsMax) throw new Refusal(42299, 'The schema limit is reached')
     const version =
       (this.ignored.includes('version') ? undefined : given.version) ?? (versions.at(-1)?.version ?? 0) + 1
     // An import replaces the version without a check, and a schema that returns loses its soft-deleted version.
@@ -99,8 +116,8 @@ export class FakeSchemas {
     if (this.versionsOf().some(one => !one.isDeleted && refersToIt(one)))
       throw new Refusal(42206, 'One or more references exist to the schema')
     stored.isDeleted = true
-    if (this.versionsOf(subject).every(one => one.isDeleted))
-      for (const settings of [this.modes, this.levels]) settings.delete(subject)
+    if (!this.keepsSettings && this.versionsOf(subject).every(one => one.isDeleted))
+      for (const settings of [this.modes, this.levels, this.configs]) settings.delete(subject)
     return version
   }
 
