@@ -122,6 +122,26 @@ test('declared mirrors coexist with auto-creation, whose filters outlast disabli
   await converges(file('{topic: a, state: deleted}', false), '--allow-delete')
 })
 
+test('a topic that has the name of an auto-created mirror fails every form of apply, until it is deleted', async () => {
+  await node.rest.call('POST', '/topics', { topic_name: 'taken.a', partitions_count: 1, replication_factor: 1 })
+  const file = linkFile(
+    'taken',
+    '',
+    'auto.create.mirror.topics.filters: {topicFilters: [{name: a, patternType: LITERAL, filterType: INCLUDE}]}',
+    'auto.create.mirror.topics.enable: true',
+    'mirror.replication.factor: 2',
+  )
+  for (const flags of [['--dry-run'], [], ['--check']]) {
+    const { code, err } = await apply(file, ...flags)
+    match(err.replace(/\s+/g, ' '), /cannot mirror taken\.a, because this cluster has topics of these names/)
+    equal(code, 3)
+  }
+  await node.rest.call('DELETE', '/topics/taken.a')
+  await converges(file)
+  await node.rest.call('POST', '/links/taken/tasks/AutoCreateMirror:run')
+  equal((await admin.listMirrors('taken')).length, 1)
+})
+
 test('a paused link can be declared with its mirrors', async () => {
   await converges(linkFile('paused', 'a, {topic: b, state: paused}', 'cluster.link.paused: true'))
 })
