@@ -106,6 +106,15 @@ test('a mirror is moved to another node under load, and the one that it left is 
     data.map(({ node_id: id }) => id),
     [SECOND],
   )
+  // A node with the same id would otherwise still be draining.
+  await first.start()
+  await eventually(() => move(second, 'orders', FIRST))
+  await eventually(() => mirrors.areLedBy('orders', FIRST))
+  await eventually(() => move(second, 'orders', SECOND))
+  await eventually(() => second.rest.call('POST', `/nodes/${FIRST}:drain`))
+  await eventually(() => mirrors.areLedBy('orders', SECOND))
+  await first.stop()
+  await eventually(() => second.rest.call('DELETE', `/nodes/${FIRST}`))
 })
 
 test('transactions of others end while the only node is dead, also one that wanted to write the mirror: its marker is cut when the node leads again', {
