@@ -118,6 +118,10 @@ export abstract class ClusterDestination implements ImageSubscriber {
     return viewOf(topicByName(this.#options.controller.image, name))
   }
 
+  topicNames(): string[] {
+    return [...this.#options.controller.image.topics.values()].map(({ name }) => name)
+  }
+
   topicById(topicId: Uuid): DestinationTopic | undefined {
     return viewOf(this.#options.controller.image.topics.get(topicId))
   }

@@ -181,6 +181,7 @@ export class FakeCluster {
     return {
       clusterId: this.clusterId,
       topic: name => this.topicNamed(name),
+      topicNames: () => [...this.topics.values()].map(({ name }) => name),
       topicById: topicId => this.topics.get(topicId),
       defaultTopicConfig: key => this.defaultConfigs.get(key),
       topicConfig: (topicId, key) => this.#topicConfig(topicId, key),

@@ -41,6 +41,8 @@ export type CreateTopicResult =
 export interface Destination {
   readonly clusterId: string
   topic(name: string): DestinationTopic | undefined
+  /** Absent if producers never connect to this cluster's nodes. */
+  topicNames?(): readonly string[]
   topicById(topicId: Uuid): DestinationTopic | undefined
   /** The value that a new topic would have. Undefined if this cluster does not know the key. */
   defaultTopicConfig(key: string): string | null | undefined

@@ -480,3 +480,10 @@ for (const [fault, cause, expected] of [
     equal(ready, false)
     match(of('mirrors'), expected)
   })
+
+test('the lag check does not pass while the source is frozen', async () => {
+  const fixture = await mirroring()
+  equal((await report(fixture)).of('lag'), '')
+  fixture.source.silence = new Promise(() => {})
+  match((await report(fixture)).of('lag'), /^(FAILED|WARNING) /)
+})

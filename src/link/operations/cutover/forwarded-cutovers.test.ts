@@ -61,6 +61,27 @@ test('the readiness report names direct producers, and does not take forwarded o
   deepEqual(await findings(), ['producers PASSED', 'forwarding INFO'])
 })
 
+test('the readiness report names the topics that only the destination has', async () => {
+  const { fixture, engine, run } = await setUp()
+  const topicFilters = [{ name: 'db.', patternType: 'PREFIXED', filterType: 'INCLUDE' }]
+  const changes = Object.entries({ enable: 'true', filters: JSON.stringify({ topicFilters }) }).map(([key, value]) => ({
+    name: `auto.create.mirror.topics.${key}`,
+    operation: 'SET' as const,
+    value,
+  }))
+  await engine.alterLinkConfigs('west', changes, { validateOnly: false })
+  for (const topic of ['db.new-table', 'unrelated', '__consumer_offsets']) fixture.cluster.addTopic(topic, 1)
+  const [{ checks }] = await Promise.all([engine.cutovers.check('west', plain), run(12)])
+  deepEqual(
+    checks
+      .flatMap(({ findings }) => findings)
+      .flatMap(({ status, subject, message }) =>
+        /only at the destination/.test(message) ? `${status} ${subject}` : [],
+      ),
+    ['WARNING db.new-table', 'INFO unrelated'],
+  )
+})
+
 test('without a block, forwarded producers are not held while others still write directly', async () => {
   const { engine, view, run, write } = await setUp()
   await run(1, write)

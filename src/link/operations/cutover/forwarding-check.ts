@@ -4,12 +4,15 @@ import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { MirrorView } from '../../api/engine-api.ts'
 import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'
+import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
+import { isNeverMirrored } from '../../config/topic-rules.ts'
 import { grantHint } from '../../remote/topics/grant-hint.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
 
 const UNKNOWN =
   'It is not known whether producers still write to the source directly. ' +
   'The mirror must be caught up, and observed for 10 s.'
+const ONLY_HERE = 'The topic exists only at the destination. An application that moves back would lack its records.'
 const UNWRITABLE = `The source rejects forwarded records. ${grantHint('WRITE on the source topics')}`
 
 type Mirrors = ReadonlyMap<string, Pick<MirrorView, 'traffic'> | undefined>
@@ -21,7 +24,25 @@ export async function checkForwarding(link: CutoverLink, mirrors: Mirrors): Prom
     ...risks.map(risk => finding('WARNING', 'destination', risk)),
     ...warningAbout(unwritable, UNWRITABLE),
     ...checkTraffic(mirrors),
+    ...(await checkOwnTopics(link)),
     ...checkRetryWindow(link),
+  ]
+}
+
+/** An application that has moved creates its new topics here, as Debezium does for a new table. */
+async function checkOwnTopics({ destination, source, configs, signal }: CutoverLink): Promise<Finding[]> {
+  const prefix = configs.must('cluster.link.prefix')
+  const filters = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
+  const atSource = new Set((await source.describeTopics('all', signal)).map(({ name }) => prefix + name))
+  const own = (destination.topicNames?.() ?? [])
+    .filter(name => name.startsWith(prefix) && !atSource.has(name) && !isNeverMirrored(name))
+    .sort()
+  const { WARNING: selected = [], INFO: others = [] } = Object.groupBy(own, name =>
+    isSelected(filters, name.slice(prefix.length)) ? 'WARNING' : 'INFO',
+  )
+  return [
+    ...warningAbout(selected, ONLY_HERE),
+    ...(others.length > 0 ? [finding('INFO', listed(others), ONLY_HERE)] : []),
   ]
 }
 

@@ -85,7 +85,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...(await sourceTopics),
     ]),
     run('topics', autoCreates ? 'FAILED' : 'WARNING', async () => checkTopics(await link.unmirrored, link)),
-    run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX)),
+    run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX, await preview)),
     run('producers', 'WARNING', async () => {
       const rows = await preview
       const blocks = request.blockWrites === true && (await acls).kind === 'acls'
@@ -187,7 +187,9 @@ function checkHandOver(preview: readonly AlterMirrorRow[]): Finding[] {
   )
 }
 
-function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number): Finding[] {
+function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number, preview: readonly AlterMirrorRow[]): Finding[] {
+  // A mirror looks caught up until its fetch from a frozen source times out.
+  const unconfirmed = new Set(preview.flatMap(row => (row.errorCode === null ? [] : row.mirrorTopicName)))
   return [...mirrorViews].flatMap(([topic, view]) => {
     if (!view || view.status === 'STOPPED') return []
     if (view.lagMs === null) {
@@ -201,6 +203,7 @@ function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number): Finding[] {
     const records = view.lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
     const text = `The last known lag is ${records} records. The mirror was last in sync ${view.lagMs} ms ago`
     if (view.lagMs > maxLagMs) return finding('FAILED', topic, `${text} (limit ${maxLagMs} ms).`)
+    if (unconfirmed.has(topic)) return finding('WARNING', topic, `${text}, but the source has not confirmed that.`)
     return records > 0 ? finding('INFO', topic, `${text}.`) : []
   })
 }
