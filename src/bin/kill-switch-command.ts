@@ -5,15 +5,11 @@ import { PartlyFailed } from '../cli/failure.ts'
 import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import { byteText, counted, dateText } from '../cli/words.ts'
-import { messageOf } from '../core/errors.ts'
-import { HostCluster } from '../kill-switch/host-cluster.ts'
 import { type KillSwitchReport, planKillSwitch, runKillSwitch } from '../kill-switch/kill-switch.ts'
 import { type CollisionData, type KillSwitchData, reportData, type TopicData } from '../kill-switch/report-data.ts'
-import { readCommandConfig } from '../node/command-config.ts'
+import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
-interface Options {
-  readonly bootstrapServer: string
-  readonly commandConfig?: string
+interface Options extends ClusterOptions {
   readonly link?: string
   readonly all?: boolean
   readonly keepRetention?: boolean
@@ -26,8 +22,7 @@ export const killSwitch: CommandAction<Options> = async (context, topics, option
   const { link, all, dryRun = false, keepRetention = false, keepAllowAcl = false } = options
   if ([topics.length > 0, link !== undefined, all].filter(Boolean).length !== 1)
     throw new UsageError('select the mirror topics in exactly one way: by name, with --link or with --all')
-  const cluster = await openCluster(options)
-  try {
+  await withCluster(options, async cluster => {
     const planned = await planKillSwitch(cluster, { topics, link, keepRetention, keepAllowAcl })
     if (dryRun || !planned.topics.some(({ plan }) => plan)) return finish(context, planned, dryRun)
     const question = 'Mirroring of these topics ends permanently. Continue?'
@@ -35,18 +30,7 @@ export const killSwitch: CommandAction<Options> = async (context, topics, option
       [...reportLines(reportData(planned, true)), ...planned.warnings, question].join('\n'),
     )
     return finish(context, await runKillSwitch(cluster, planned), false)
-  } finally {
-    await cluster.close()
-  }
-}
-
-async function openCluster({ bootstrapServer, commandConfig }: Options): Promise<HostCluster> {
-  try {
-    const properties = await readCommandConfig(commandConfig)
-    return new HostCluster(properties.set('bootstrap.servers', bootstrapServer))
-  } catch (error) {
-    throw new UsageError(messageOf(error))
-  }
+  })
 }
 
 /** Prints the report. Throws if a topic has failed, which sets the exit code. */

@@ -1,7 +1,4 @@
-/**
- * The commands that need a node's code: `server`, `demo`, `kill-switch` and `repair-reset-markers`. All others are REST
- * clients.
- */
+/** The commands that need a node's code or a Kafka client. All others are REST clients. */
 import { flushCompileCache } from 'node:module'
 import type { CommandRow } from '../cli/command-row.ts'
 import { DRY_RUN, FORCE } from '../cli/table/options.ts'
@@ -9,6 +6,11 @@ import { printableText } from '../core/printable.ts'
 
 /** Node's default of four is too few: every partition that is written to waits for the disk in a thread of its own. */
 const FILE_THREADS = '16'
+
+const CLUSTER_OPTIONS = [
+  { flags: '--bootstrap-server <host:port>', text: 'Kafka brokers of the cluster, comma-separated', required: true },
+  { flags: '--command-config <file>', text: 'Kafka client properties for TLS and SASL', completes: 'files' },
+] as const
 
 interface ServerOptions {
   readonly config?: string
@@ -81,12 +83,7 @@ export const RUN_NODES: readonly CommandRow[] = [
     text: 'make mirror topics writable through the Kafka brokers when no Lockstep node is running (joined mode only)',
     argument: '[topic...]',
     options: [
-      {
-        flags: '--bootstrap-server <host:port>',
-        text: 'Kafka brokers of the cluster, comma-separated',
-        required: true,
-      },
-      { flags: '--command-config <file>', text: 'Kafka client properties for TLS and SASL', completes: 'files' },
+      ...CLUSTER_OPTIONS,
       { flags: '--link <name>', text: 'select all mirror topics of this link' },
       { flags: '--all', text: 'select all mirror topics of the cluster' },
       { flags: '--keep-retention', text: 'leave retention unlimited (-1) until you change it' },
@@ -99,6 +96,41 @@ export const RUN_NODES: readonly CommandRow[] = [
       'kill-switch orders --bootstrap-server broker1:9093 --command-config admin.properties',
     ],
     load: async () => (await import('./kill-switch-command.ts')).killSwitch,
+  },
+  {
+    path: 'uninstall',
+    text: "remove Lockstep's topics, group, ACLs and registrations from a Kafka cluster after the last node has stopped",
+    options: [...CLUSTER_OPTIONS, DRY_RUN, FORCE],
+    examples: ['uninstall --bootstrap-server broker1:9092 --dry-run'],
+    load: async () => (await import('./uninstall-command.ts')).uninstall,
+  },
+  {
+    path: 'import record-offsets',
+    text: "write the positions of groups in MirrorMaker 2's topics to a new file, as offsets of the source",
+    argument: '<file>',
+    completes: ['files'],
+    options: [
+      ...CLUSTER_OPTIONS,
+      { flags: '--source-bootstrap-server <host:port>', text: "Kafka brokers of MirrorMaker's source", required: true },
+      { flags: '--source-command-config <file>', text: 'Kafka client properties for the source', completes: 'files' },
+      { flags: '--prefix <text>', text: 'what MirrorMaker has added to the names of topics, such as east.' },
+      { flags: '--pattern <regex>', text: 'select only the source topics whose whole name matches' },
+    ],
+    examples: ['import record-offsets offsets.json --source-bootstrap-server east:9092 --bootstrap-server west:9092'],
+    load: async () => (await import('./offsets-commands.ts')).recordOffsetsCommand,
+  },
+  {
+    path: 'import commit-offsets',
+    text: "commit recorded offsets on the mirrors that have replaced MirrorMaker 2's topics",
+    argument: '<file>',
+    completes: ['files'],
+    options: [
+      ...CLUSTER_OPTIONS,
+      { flags: '--prefix <text>', text: "the link's cluster.link.prefix, if it differs from MirrorMaker's" },
+      DRY_RUN,
+    ],
+    examples: ['import commit-offsets offsets.json --bootstrap-server west:9092'],
+    load: async () => (await import('./offsets-commands.ts')).commitOffsetsCommand,
   },
   {
     path: 'repair-reset-markers',

@@ -20,7 +20,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   'link task': 'periodic tasks of links',
   mirror: 'mirror topics',
   'mirror state-transition-error': 'errors that block a state transition',
-  import: 'links files from the configuration of other tools',
+  import: 'links files and group offsets from other tools',
   topic: 'topics of this cluster',
   group: 'groups whose offsets are synced from the source',
   'consumer-group': 'consumer groups of this cluster',

@@ -1,8 +1,15 @@
-/** The kill switch's connection to the Kafka brokers of a joined cluster, as an ordinary admin client. */
+/** An ordinary admin client of a Kafka cluster, for the kill switch and the other commands that need no node. */
 
 import type { BrokerClient } from '../client/broker-client.ts'
 import { BrokerError, checked } from '../client/broker-error.ts'
-import { findCoordinators, offsetFetch, type PartitionOffset, storedOffsets } from '../client/group-requests.ts'
+import {
+  findCoordinators,
+  groupHasMembers,
+  listGroups,
+  offsetFetch,
+  type PartitionOffset,
+  storedOffsets,
+} from '../client/group-requests.ts'
 import { type KafkaClient, openKafkaClient } from '../client/kafka-client.ts'
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { keyOf } from '../client/properties/client-properties.ts'
@@ -16,6 +23,7 @@ import { linkSchema } from '../link/config/link-schema.ts'
 import type { CallableApi } from '../network/broker-connection.ts'
 import { ErrorCode, errorName, errorOf } from '../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../protocol/messages/03-metadata.ts'
+import { OffsetCommitApi } from '../protocol/messages/08-offset-commit.ts'
 import { DescribeConfigsApi } from '../protocol/messages/32-describe-configs.ts'
 
 export type HostTopic = MetadataResponse['topics'][number] & { readonly name: string }
@@ -90,6 +98,37 @@ export class HostCluster {
   async groupOffsets(groupId: string): Promise<PartitionOffset[]> {
     const response = perBroker(this.kafka.connections, offsetFetch)(await this.coordinatorOf(groupId), groupId)
     return await checkCall(storedOffsets(groupId, response), 'read the offsets')
+  }
+
+  /** The groups of the brokers in the most recent metadata, sorted. */
+  async groups(): Promise<string[]> {
+    const list = async (id: number) => await listGroups(await this.#pool.sharedTo(id), id)
+    const groups = await checkCall(Promise.all(this.brokerIds.map(list)), 'list the groups')
+    return groups
+      .flat()
+      .flatMap(({ groupId, type }) => (type === 'share' ? [] : groupId))
+      .sort()
+  }
+
+  async hasMembers(groupId: string): Promise<boolean> {
+    const response = perBroker(this.kafka.connections, groupHasMembers)(await this.coordinatorOf(groupId), groupId)
+    return await checkCall(response, `describe group ${groupId}`)
+  }
+
+  /** `offsets` are by partition. The group must have no members. */
+  async commitOffsets(
+    groupId: string,
+    topic: HostTopic,
+    offsets: readonly (readonly [number, number])[],
+  ): Promise<void> {
+    const partitions = offsets.map(([partitionIndex, offset]) => ({
+      partitionIndex,
+      committedOffset: BigInt(offset),
+      committedMetadata: '',
+    }))
+    const request = { groupId, memberId: '', topics: [{ name: topic.name, topicId: topic.topicId, partitions }] }
+    const { topics } = await this.send(await this.coordinatorOf(groupId), OffsetCommitApi, request)
+    for (const result of topics.flatMap(committed => committed.partitions)) checkResult(result, 'commit offsets')
   }
 
   /** Fresh metadata of the named topics, or of all topics that the principal may describe. */

@@ -10,16 +10,20 @@ const BROKER_LOGGER_RESOURCE = 8
 const REMEDY = 'Use `lockstep mirror failover`, or stop all Lockstep nodes first.'
 
 /** Waits until the controller has fenced nodes that have just died, and returns all topics. Rejects if a node runs. */
-export async function topicsWithoutRunningNodes(cluster: HostCluster, named: readonly string[]): Promise<HostTopic[]> {
+export async function topicsWithoutRunningNodes(
+  cluster: HostCluster,
+  named: readonly string[],
+  remedy: string = REMEDY,
+): Promise<HostTopic[]> {
   // Not retried, so that a wrong address or password is reported at once.
   await cluster.topics([])
   return await cluster.retrying(async () => {
     const topics = await cluster.topics()
     refuseClientMode(topics.map(({ name }) => name))
     const { brokerIds } = cluster
-    await Promise.all(brokerIds.map(id => requireKafkaBroker(cluster, id)))
+    await Promise.all(brokerIds.map(id => requireKafkaBroker(cluster, id, remedy)))
     for (const topic of topics)
-      if (topic.name === stateTopicName || named.includes(topic.name)) requireNoHiddenReplica(topic, brokerIds)
+      if (topic.name === stateTopicName || named.includes(topic.name)) requireNoHiddenReplica(topic, brokerIds, remedy)
     return topics
   })
 }
@@ -34,7 +38,7 @@ export function refuseClientMode(topicNames: readonly string[]): void {
 }
 
 /** Clients cannot see broker registrations. But only a Lockstep node has a logger "link"; Kafka uses class names. */
-async function requireKafkaBroker(cluster: HostCluster, id: number): Promise<void> {
+async function requireKafkaBroker(cluster: HostCluster, id: number, remedy: string): Promise<void> {
   const loggers = await cluster.configs(id, BROKER_LOGGER_RESOURCE, String(id)).catch(error => {
     if (!(error instanceof SourceError)) throw error
     throw new SourceError(
@@ -42,14 +46,14 @@ async function requireKafkaBroker(cluster: HostCluster, id: number): Promise<voi
       `cannot check whether broker ${id} is a running Lockstep node: ${messageOf(error)}`,
     )
   })
-  if (loggers.has('link')) throw new Error(`Lockstep node ${id} is running. ${REMEDY}`)
+  if (loggers.has('link')) throw new Error(`Lockstep node ${id} is running. ${remedy}`)
 }
 
 /** A node that lacks the client's listener is missing from the broker list, but it still leads or is in the ISR. */
-function requireNoHiddenReplica({ name, partitions }: HostTopic, brokerIds: readonly number[]): void {
+function requireNoHiddenReplica({ name, partitions }: HostTopic, brokerIds: readonly number[], remedy: string): void {
   for (const { errorCode, leaderId, isrNodes } of partitions) {
     const hidden = isrNodes.find(id => !brokerIds.includes(id))
     if (hidden !== undefined && (leaderId >= 0 || errorCode === ErrorCode.LISTENER_NOT_FOUND))
-      throw transientError(`node ${hidden} is running without this listener and replicates "${name}". ${REMEDY}`)
+      throw transientError(`node ${hidden} is running without this listener and replicates "${name}". ${remedy}`)
   }
 }

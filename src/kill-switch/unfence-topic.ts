@@ -13,7 +13,6 @@ import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import { isRefusal } from '../metadata/missing-permission.ts'
 import { blocksHandOver } from '../metadata/placement/reassignment.ts'
 import { ErrorCode } from '../protocol/errors.ts'
-import { OffsetCommitApi } from '../protocol/messages/08-offset-commit.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
 import { IncrementalAlterConfigsApi } from '../protocol/messages/44-incremental-alter-configs.ts'
 import { AlterPartitionReassignmentsApi } from '../protocol/messages/45-alter-partition-reassignments.ts'
@@ -123,28 +122,17 @@ async function clampGroupOffsets(
     try {
       const beyond = new Set((await cluster.groupOffsets(group)).filter(isBeyondEnd).map(({ partition }) => partition))
       if (beyond.size === 0) continue
-      await commitOffsets(cluster, group, { topic, offsets: [...ends].filter(([partition]) => beyond.has(partition)) })
+      await cluster.commitOffsets(
+        group,
+        topic,
+        [...ends].filter(([partition]) => beyond.has(partition)),
+      )
       warnings.push(`${subject} were reset to the end.`)
     } catch (error) {
       warnings.push(`${subject} were not reset: ${messageOf(error)}. Reset them with kafka-consumer-groups.sh.`)
     }
   }
   return warnings
-}
-
-async function commitOffsets(
-  cluster: HostCluster,
-  groupId: string,
-  { topic, offsets }: { readonly topic: TopicPlan['topic']; readonly offsets: readonly [number, number][] },
-): Promise<void> {
-  const partitions = offsets.map(([partitionIndex, offset]) => ({
-    partitionIndex,
-    committedOffset: BigInt(offset),
-    committedMetadata: '',
-  }))
-  const request = { groupId, memberId: '', topics: [{ name: topic.name, topicId: topic.topicId, partitions }] }
-  const { topics } = await cluster.send(await cluster.coordinatorOf(groupId), OffsetCommitApi, request)
-  for (const result of topics.flatMap(committed => committed.partitions)) checkResult(result, 'commit offsets')
 }
 
 async function deleteAcl(cluster: HostCluster, acl: AclEntry): Promise<void> {

@@ -41,6 +41,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'link',
     'destination',
   ],
+  migration: ['core', 'protocol', 'client', 'metadata', 'link', 'destination', 'kill-switch'],
   ui: ['core/mirror-actions.ts', 'rest/schemas'],
   node: [
     'core',
@@ -61,7 +62,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'rest',
     'kill-switch/host-cluster.ts',
   ],
-  bin: ['core', 'node', 'cli', 'admin', 'demo', 'kill-switch'],
+  bin: ['core', 'node', 'cli', 'admin', 'demo', 'kill-switch', 'migration', 'link/tasks/acls/withheld-acls.ts'],
 }
 
 /** The folders of src/link, one layer per row. A folder may import only those before it, and that includes types. */

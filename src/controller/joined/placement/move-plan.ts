@@ -84,7 +84,7 @@ export function planDrain(
       if (first === undefined || !staying.some(id => usable.includes(id)))
         return refused(
           `no other Lockstep node is available for ${topic.name}-${partition}: ` +
-            'promote or fail over its mirror first, or start another node',
+            'start another node. To remove the last one, delete the links, stop it, and run lockstep uninstall',
         )
       leads.set(first, (leads.get(first) ?? 0) + 1)
       moves.push(...moveOf(topic, { partition, placed, to: [...staying, ...javaReplicas(image, goal)] }))

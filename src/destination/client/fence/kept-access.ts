@@ -87,6 +87,15 @@ const isGranted = (acls: readonly AclBinding[], principal: string, operation: nu
       (acl.operation === operation || acl.operation === ALL_OPERATIONS),
   )
 
+const OF_MIRRORS = 'mirror-access/'
+const OF_PATTERNS = 'node-access/'
+
+/** All entries that the nodes have created, from the contents of their store. */
+export const storedGrants = (stored: ReadonlyMap<string, Buffer>): AclBinding[] =>
+  [...stored].flatMap(([key, value]) =>
+    key.startsWith(OF_MIRRORS) || key.startsWith(OF_PATTERNS) ? (JSON.parse(value.toString()) as Grants).grants : [],
+  )
+
 /** Calls must not overlap. */
 export class KeptAccess {
   readonly #options: KeptAccessOptions
@@ -99,8 +108,8 @@ export class KeptAccess {
   constructor(options: KeptAccessOptions) {
     this.#options = options
     this.#acls = options.acls
-    this.#ofMirrors = new StoredValues(options.store, 'mirror-access/')
-    this.#ofPatterns = new StoredValues(options.store, 'node-access/')
+    this.#ofMirrors = new StoredValues(options.store, OF_MIRRORS)
+    this.#ofPatterns = new StoredValues(options.store, OF_PATTERNS)
   }
 
   all(): AclBinding[] {

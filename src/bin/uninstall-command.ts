@@ -1,0 +1,37 @@
+/** `lockstep uninstall` */
+import type { CommandAction } from '../cli/command-row.ts'
+import { confirm } from '../cli/context.ts'
+import { printReport } from '../cli/output.ts'
+import { formatAcl } from '../link/tasks/acls/withheld-acls.ts'
+import { findTraces, removeTraces, type Traces } from '../migration/uninstall.ts'
+import { type ClusterOptions, withCluster } from './open-cluster.ts'
+
+interface Options extends ClusterOptions {
+  readonly dryRun?: boolean
+  readonly force?: boolean
+}
+
+export const uninstall: CommandAction<Options> = (context, _args, options) =>
+  withCluster(options, async cluster => {
+    const { dryRun = false } = options
+    const traces = await findTraces(cluster)
+    const items = itemsOf(traces)
+    if (!dryRun && items.length > 0) {
+      await confirm(context, options.force, async () => ['This removes:', ...items, 'Continue?'].join('\n'))
+      await removeTraces(cluster, traces)
+    }
+    const { nodes, groups, topics, acls, otherAcls } = traces
+    const heading = dryRun ? '[DRY RUN] This would remove:' : 'Removed:'
+    printReport(context, {
+      lines: items.length === 0 ? ['There is nothing of Lockstep to remove.'] : [heading, ...items],
+      data: { dry_run: dryRun, node_ids: nodes, groups, acls: acls.map(formatAcl), topics },
+      warnings: otherAcls.map(acl => `The nodes did not create this ACL, so it stays: ${formatAcl(acl)}`),
+    })
+  })
+
+const itemsOf = ({ nodes, groups, acls, topics }: Traces): string[] => [
+  ...nodes.map(id => `- The registration of node ${id}`),
+  ...groups.map(id => `- Group ${id}`),
+  ...acls.map(acl => `- ACL ${formatAcl(acl)}`),
+  ...topics.map(name => `- Topic ${name}`),
+]

@@ -1,0 +1,214 @@
+/** Records the positions of groups in MirrorMaker's topics as source offsets, and commits them on the mirrors. */
+import { hash } from 'node:crypto'
+import { type Static, Type } from 'typebox'
+import { mapBounded } from '../core/bounded-work.ts'
+import { messageOf } from '../core/errors.ts'
+import type { HostCluster, HostTopic } from '../kill-switch/host-cluster.ts'
+import { isNeverMirrored } from '../link/config/topic-rules.ts'
+import { isControl } from '../protocol/batches/batch-header.ts'
+import { batchesIn } from '../protocol/batches/batch-iteration.ts'
+import { recordsOf } from '../protocol/batches/records-of.ts'
+import { type Copy, firstSharedOffset, type PartitionLog, type SeenRecord, sourcePosition } from './group-positions.ts'
+
+const Count = Type.Integer({ minimum: 0 })
+const MaybeCount = Type.Union([Count, Type.Null()])
+
+export const RecordedOffsets = Type.Object({
+  topics: Type.Array(
+    Type.Object({
+      topic: Type.String(),
+      topic_id: Type.String(),
+      source_topic: Type.String(),
+      /** Null if the topic does not match its source. */
+      offsets_only_at_target: MaybeCount,
+    }),
+  ),
+  offsets: Type.Array(
+    Type.Object({
+      group: Type.String(),
+      topic: Type.String(),
+      partition: Count,
+      source_offset: Count,
+      repeats_at_most: MaybeCount,
+      /** The offsets that the group has not read, and that the source has deleted. */
+      unread_only_at_target: Count,
+      is_also_at_source: Type.Boolean(),
+    }),
+  ),
+})
+export type RecordedOffsets = Static<typeof RecordedOffsets>
+type RecordedOffset = RecordedOffsets['offsets'][number]
+
+interface Clusters {
+  readonly source: HostCluster
+  readonly target: HostCluster
+}
+
+interface CopiedPartition extends Copy {
+  readonly topic: HostTopic
+  readonly sourceTopic: string
+  readonly partition: number
+  readonly sharedFrom: number | null
+}
+
+const CONCURRENT_READS = 16
+const READ_BYTES = 256 * 1024
+
+/** Only reads. `prefix` is what MirrorMaker has added to the names. Rejects if a group has members. */
+export async function recordOffsets(
+  clusters: Clusters,
+  selection: { readonly prefix: string; readonly isSelected: (sourceTopic: string) => boolean },
+): Promise<RecordedOffsets> {
+  const { source, target } = clusters
+  const partitions = await copiedPartitions(clusters, selection)
+  const byName = new Map(partitions.map(one => [`${one.topic.name}-${one.partition}`, one]))
+  const groups = await target.retrying(() => target.groups())
+  const offsets = await mapBounded(groups, CONCURRENT_READS, async group => {
+    const committed = (await target.retrying(() => target.groupOffsets(group))).flatMap(
+      ({ topic, partition, offset }) => {
+        const copy = byName.get(`${topic}-${partition}`)
+        return copy ? { copy, position: offset } : []
+      },
+    )
+    if (committed.length === 0) return []
+    if (await target.retrying(() => target.hasMembers(group)))
+      throw new Error(`group "${group}" has members at the target, so its position still changes. Stop them first`)
+    const atSource = await source.retrying(() => source.groupOffsets(group))
+    const rows: RecordedOffset[] = []
+    for (const { copy, position } of committed) {
+      const { offset, repeats } = await sourcePosition(copy, position)
+      const there = atSource.find(({ topic, partition }) => topic === copy.sourceTopic && partition === copy.partition)
+      // The group reads at the source, and the link's offset sync moves it.
+      if (there && there.offset >= offset) continue
+      rows.push({
+        group,
+        topic: copy.topic.name,
+        partition: copy.partition,
+        source_offset: offset,
+        repeats_at_most: repeats,
+        unread_only_at_target: Math.max(0, (copy.sharedFrom ?? 0) - Math.max(position, copy.target.start)),
+        is_also_at_source: there !== undefined,
+      })
+    }
+    return rows
+  })
+  const topics = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([{ name, topicId }, ofTopic]) => ({
+    topic: name,
+    topic_id: topicId,
+    source_topic: name.slice(selection.prefix.length),
+    offsets_only_at_target: ofTopic.some(({ sharedFrom }) => sharedFrom === null)
+      ? null
+      : ofTopic.reduce((sum, { sharedFrom, target }) => sum + (sharedFrom ?? 0) - target.start, 0),
+  }))
+  return { topics, offsets: offsets.flat() }
+}
+
+async function copiedPartitions(
+  { source, target }: Clusters,
+  { prefix, isSelected }: Parameters<typeof recordOffsets>[1],
+): Promise<CopiedPartition[]> {
+  const [sourceTopics, targetTopics] = await Promise.all([source.topics(), target.topics()])
+  const originals = new Map(sourceTopics.map(topic => [prefix + topic.name, topic]))
+  const wanted = targetTopics
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .flatMap(topic => {
+      const original = originals.get(topic.name)
+      if (!original || original.isInternal || isNeverMirrored(original.name) || !isSelected(original.name)) return []
+      if (original.topicId === topic.topicId) throw new Error('the source and the target are the same cluster')
+      if (topic.partitions.length > original.partitions.length)
+        throw new Error(`"${topic.name}" has more partitions than its source. Leave it out with --pattern`)
+      return topic.partitions.map(({ partitionIndex: partition }) => ({ topic, sourceTopic: original.name, partition }))
+    })
+  return await mapBounded(wanted, CONCURRENT_READS, async one => {
+    const copy = {
+      // MirrorMaker copies aborted records unless it reads with read_committed.
+      source: await openLog(source, {
+        topic: one.sourceTopic,
+        partition: one.partition,
+        isolation: 'read_uncommitted',
+      }),
+      target: await openLog(target, { topic: one.topic.name, partition: one.partition, isolation: 'read_committed' }),
+    }
+    return { ...one, ...copy, sharedFrom: await firstSharedOffset(copy) }
+  })
+}
+
+async function openLog(
+  { kafka }: HostCluster,
+  of: { readonly topic: string; readonly partition: number; readonly isolation: 'read_committed' | 'read_uncommitted' },
+): Promise<PartitionLog> {
+  const { topic, partition, isolation } = of
+  const offsetOf = async (spec: Parameters<typeof kafka.listOffsets>[2]['spec']): Promise<number> =>
+    (await kafka.listOffsets(topic, [partition], { spec, isolation })).get(partition) ?? 0
+  const [start, end] = await Promise.all([offsetOf('earliest'), offsetOf('latest')])
+  const read = async (from: number): Promise<SeenRecord[]> => {
+    for (let offset = from; offset < end; ) {
+      const fetched = await kafka.readBatches(topic, partition, { offset, maxBytes: READ_BYTES, isolation })
+      const headers = [...batchesIn(fetched.records)]
+      const records = headers
+        .filter(header => !isControl(header) && !fetched.abortedBatches?.has(header.baseOffset))
+        .flatMap(header => recordsOf(fetched.records, header))
+        .filter(record => record.offset >= from && record.offset < end)
+      if (records.length > 0)
+        return records.map(({ offset, timestamp, key, value, headers }) => {
+          const parts = [key, value, ...headers.flatMap(header => [header.key, header.value])]
+          const digest = String(parts.map(part => (part === null ? '' : hash('sha256', part, 'base64'))))
+          return { offset, timestamp, digest }
+        })
+      offset = (headers.at(-1)?.lastOffset ?? end) + 1
+    }
+    return []
+  }
+  return { start, end, read, search: timestampMs => offsetOf({ timestampMs }) }
+}
+
+export interface GroupResult {
+  readonly group: string
+  readonly committed: number
+  /** Null if the group is at its recorded offsets, or beyond them. */
+  readonly error: string | null
+}
+
+/** Never lowers an offset, so it can be repeated. `prefix` is the link's, if it is not MirrorMaker's. */
+export async function commitOffsets(
+  cluster: HostCluster,
+  { topics, offsets }: RecordedOffsets,
+  { prefix, dryRun }: { readonly prefix: string | undefined; readonly dryRun: boolean },
+): Promise<GroupResult[]> {
+  const present = new Map((await cluster.topics()).map(topic => [topic.name, topic]))
+  const recorded = new Map(topics.map(row => [row.topic, row]))
+  const checked = async ({ topic: old, partition, source_offset: offset }: RecordedOffset) => {
+    const name = prefix === undefined ? old : prefix + recorded.get(old)?.source_topic
+    const topic = present.get(name)
+    if (!topic || partition >= topic.partitions.length) throw new Error(`${name}-${partition} has no mirror yet`)
+    if (topic.topicId === recorded.get(old)?.topic_id)
+      throw new Error(`"${name}" is still MirrorMaker's topic. Delete it, and let the link mirror it`)
+    const { start, end } = await openLog(cluster, { topic: name, partition, isolation: 'read_uncommitted' })
+    // A consumer would reset an offset outside the log.
+    if (end < offset) throw new Error(`${name}-${partition} has not reached offset ${offset} yet. Wait, and try again`)
+    return { topic, partition, offset: Math.max(start, offset), deleted: Math.max(0, start - offset) }
+  }
+  return await mapBounded([...Map.groupBy(offsets, ({ group }) => group)], CONCURRENT_READS, async ([group, rows]) => {
+    try {
+      const current = await cluster.retrying(() => cluster.groupOffsets(group))
+      const due = (await mapBounded(rows, CONCURRENT_READS, checked)).filter(({ topic, partition, offset }) =>
+        current.every(one => one.topic !== topic.name || one.partition !== partition || one.offset < offset),
+      )
+      if (due.length > 0 && (await cluster.retrying(() => cluster.hasMembers(group))))
+        throw new Error('the group has members. Stop them, and try again')
+      for (const [topic, ofTopic] of dryRun ? [] : Map.groupBy(due, ({ topic }) => topic))
+        await cluster.retrying(() =>
+          cluster.commitOffsets(
+            group,
+            topic,
+            ofTopic.map(one => [one.partition, one.offset]),
+          ),
+        )
+      const deleted = due.reduce((sum, one) => sum + one.deleted, 0)
+      const loss = `it starts at the log start offset, because ${deleted} unread records are no longer in the log`
+      return { group, committed: due.length, error: deleted > 0 ? loss : null }
+    } catch (error) {
+      return { group, committed: 0, error: messageOf(error) }
+    }
+  })
+}

@@ -1,0 +1,118 @@
+/** Removes what the nodes of joined mode or client mode keep in a Kafka cluster, once the last node has stopped. */
+import { type Acl, exactFilter } from '../client/acl-requests.ts'
+import { deleteTopics } from '../client/topic-requests.ts'
+import { listed } from '../core/listed.ts'
+import { isProbe } from '../destination/client/fence/default-access.ts'
+import { storedGrants } from '../destination/client/fence/kept-access.ts'
+import { clientStateTopicName, nodesGroupId } from '../destination/client/members/names.ts'
+import { readState } from '../destination/client/members/read-state.ts'
+import { stateTopicName } from '../destination/state-topic.ts'
+import { checkCall, checkResult, type HostCluster, type HostTopic } from '../kill-switch/host-cluster.ts'
+import { fetchLinkState } from '../kill-switch/link-state.ts'
+import { topicsWithoutRunningNodes } from '../kill-switch/running-nodes.ts'
+import { DesiredState } from '../link/state/desired-state.ts'
+import { decodeStateRecord } from '../link/state/records/record-codec.ts'
+import { aclKey } from '../metadata/acl.ts'
+import { ErrorCode } from '../protocol/errors.ts'
+import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
+import { DeleteGroupsApi } from '../protocol/messages/42-delete-groups.ts'
+import { UnregisterBrokerApi } from '../protocol/messages/64-unregister-broker.ts'
+
+export interface Traces {
+  /** The broker ids of joined nodes. */
+  readonly nodes: readonly number[]
+  readonly groups: readonly string[]
+  /** Those that the nodes have created for themselves. */
+  readonly acls: readonly Acl[]
+  readonly topics: readonly string[]
+  /** An operator's ACLs on Lockstep's resources. They stay. */
+  readonly otherAcls: readonly Acl[]
+}
+
+const OWN_PREFIX = '__lockstep_'
+const STOP_THEM = 'Stop all Lockstep nodes first.'
+
+/** Changes nothing. Rejects if a node runs, a link exists, or either is unknown. */
+export async function findTraces(cluster: HostCluster): Promise<Traces> {
+  const all = await cluster.topics()
+  const topics = all.map(({ name }) => name).filter(name => name.startsWith(OWN_PREFIX))
+  const nodes = topics.includes(stateTopicName) ? await joinedNodes(cluster) : []
+  const grants = topics.includes(clientStateTopicName) ? await clientGrants(cluster) : []
+  const groups = await cluster.retrying(() => cluster.groups())
+  const acls = (await cluster.kafka.describeAcls()) ?? []
+  const granted = new Set(grants.map(aclKey))
+  const isOurs = (acl: Acl): boolean => granted.has(aclKey(acl)) || isProbe(acl)
+  return {
+    nodes,
+    groups: groups.filter(id => id.startsWith(OWN_PREFIX)),
+    acls: acls.filter(isOurs),
+    topics: topics.sort(),
+    otherAcls: acls.filter(acl => !isOurs(acl) && acl.resourceName.startsWith('__lockstep')),
+  }
+}
+
+/** Clients cannot see which registration is a node's. But without links, only a node has no other topic's replica. */
+async function joinedNodes(cluster: HostCluster): Promise<number[]> {
+  const all = await topicsWithoutRunningNodes(cluster, [], STOP_THEM)
+  requireNoLinks(await cluster.retrying(() => fetchLinkState(cluster)))
+  const replicasOf = ({ partitions }: HostTopic): number[] => partitions.flatMap(({ replicaNodes }) => replicaNodes)
+  const { own = [], others = [] } = Object.groupBy(all, ({ name }) => (name.startsWith(OWN_PREFIX) ? 'own' : 'others'))
+  const stopped = [...new Set(own.flatMap(replicasOf))].filter(id => !cluster.brokerIds.includes(id))
+  for (const id of stopped) {
+    const held = others.filter(topic => replicasOf(topic).includes(id)).map(({ name }) => name)
+    if (held.length > 0)
+      throw new Error(
+        `broker ${id} is not running, and has replicas of ${listed(held)}. ` +
+          'Start it if it is a Kafka broker. If it is a Lockstep node, reassign those partitions.',
+      )
+  }
+  return stopped.sort((a, b) => a - b)
+}
+
+async function clientGrants(cluster: HostCluster): Promise<Acl[]> {
+  const { kafka } = cluster
+  if (await cluster.retrying(() => cluster.hasMembers(nodesGroupId)))
+    throw new Error(`a node in client mode is running. ${STOP_THEM}`)
+  const { records, stored } = await readState({ ...kafka.options, client: kafka })
+  const state = new DesiredState()
+  for (const record of records) state.apply(decodeStateRecord(record))
+  requireNoLinks(state)
+  return storedGrants(stored)
+}
+
+/** Only a link's deletion releases its mirrors and subjects. */
+function requireNoLinks(state: DesiredState): void {
+  const names = [...state.links()].map(({ name }) => name)
+  if (names.length > 0)
+    throw new Error(`the cluster has these links: ${listed(names)}. Start a node, and run \`lockstep link delete\`.`)
+}
+
+/** The state topics go last, so that a repeated run finds whatever is left. */
+export async function removeTraces(cluster: HostCluster, { nodes, groups, acls, topics }: Traces): Promise<void> {
+  const isState = (name: string): boolean => name === stateTopicName || name === clientStateTopicName
+  const step = <T extends { errorCode: number }>(action: string, absent: number, send: () => Promise<readonly T[]>) =>
+    cluster.retrying(async () => {
+      for (const result of await send()) if (result.errorCode !== absent) checkResult(result, action)
+    })
+  for (const brokerId of nodes)
+    await step(`unregister node ${brokerId}`, ErrorCode.BROKER_ID_NOT_REGISTERED, async () => [
+      await cluster.send('any', UnregisterBrokerApi, { brokerId }),
+    ])
+  for (const id of groups)
+    await step(`delete group ${id}`, ErrorCode.GROUP_ID_NOT_FOUND, async () => {
+      return (await cluster.send(await cluster.coordinatorOf(id), DeleteGroupsApi, { groupsNames: [id] })).results
+    })
+  if (acls.length > 0)
+    await step("delete the nodes' ACLs", ErrorCode.NONE, async () => {
+      const { filterResults } = await cluster.send('any', DeleteAclsApi, { filters: acls.map(exactFilter) })
+      return filterResults.flatMap(ofFilter => [ofFilter, ...ofFilter.matchingAcls])
+    })
+  for (const names of [topics.filter(name => !isState(name)), topics.filter(isState)])
+    if (names.length > 0)
+      await step(`delete ${listed(names)}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () =>
+        checkCall(
+          cluster.kafka.pool.sendToAny(connection => deleteTopics(connection, names, {})),
+          'delete topics',
+        ),
+      )
+}
