@@ -111,3 +111,10 @@ test("the source's own reservation is not copied, and renews the destination's o
   deepStrictEqual(await failures(), {})
   strictEqual(destination.versionsOf(subject).at(-1)?.id, 400_001)
 })
+
+test('a registry that takes the mode but refuses the id cannot import, and is not full', async t => {
+  const { destination, preflight } = await syncFixture(t)
+  const refusal = JSON.stringify({ error_code: 42205, message: 'operation not permitted' })
+  destination.intercept = ({ method }, response) => method === 'POST' && !!response.writeHead(422).end(refusal)
+  await rejects(preflight(), { failure: 'ids-ignored' })
+})

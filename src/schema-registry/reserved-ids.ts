@@ -17,6 +17,8 @@ import { contextOf, isOwnSubject, nameOf, OWN_PREFIX, qualified } from './subjec
 const RESERVED_IDS = 100_000
 const ID_MAX = 2 ** 31 - 1
 const RESERVATION = `${OWN_PREFIX}reserved-ids`
+/** A full registry has the same status as one that cannot import, and no documented error code. */
+const FULL = /\(.*(limit|quota|maximum|exceed|too many)/i
 const PROBE = `${OWN_PREFIX}probe-`
 /** A registry that ignores versions would assign 1. */
 const PROBE_VERSION = 7
@@ -124,8 +126,7 @@ async function importPlaceholder({ destination: { client } }: RegistryPair, sche
   }
   await client.startImport(subject).catch(explained)
   const assigned = await client.register(schema).catch(async error => {
-    if (!(error instanceof RefusedRequest && error.status === 422 && (await client.isImporting(subject))))
-      return explained(error)
+    if (!(error instanceof RefusedRequest && error.status === 422 && FULL.test(error.message))) return explained(error)
     await client.endImport(subject)
     throw new SchemaSyncError(
       'rejected',
