@@ -124,7 +124,9 @@ async function mirroredWithUnusedIds(topic: string): Promise<Map<number, bigint>
   await fixture.there.createTopic(topic)
   const ids = new Map<number, bigint>()
   for (const broker of [1, 2]) {
-    const producerId = (await issuedBy(broker)) + 3n
+    let producerId = (await issuedBy(broker)) + 3n
+    // The next block of 1,000 ids may be another broker's, which has issued its first ones.
+    while (producerId % 1000n < 3n) producerId = (await issuedBy(broker)) + 3n
     ids.set(broker, producerId)
     const records = [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.from('source') }]
     const batch = buildBatch({ records, producerId, producerEpoch: 0, baseSequence: 0 })
