@@ -139,7 +139,7 @@ test('a topic that has the name of an auto-created mirror fails every form of ap
   await node.rest.call('DELETE', '/topics/taken.a')
   await converges(file)
   await node.rest.call('POST', '/links/taken/tasks/AutoCreateMirror:run')
-  equal((await admin.listMirrors('taken')).length, 1)
+  await eventually(async () => equal((await admin.listMirrors('taken')).length, 1))
 })
 
 test('a paused link can be declared with its mirrors', async () => {
