@@ -1,5 +1,5 @@
 /** Formats data as YAML that readers of YAML 1.1 (PyYAML, go-yaml) and 1.2 all read alike. */
-import { Document, visit } from 'yaml'
+import { Document, isMap, visit, type YAMLMap } from 'yaml'
 
 /** Booleans, null, and the merge and value keys of YAML 1.1. */
 const KEYWORD = /^(y|n|yes|no|on|off|true|false|null|~|<<|=|[-+]?\.(inf|nan))$/i
@@ -8,14 +8,29 @@ const NUMBER_OR_TIME = /^[-+._\d][-+._:, \da-fxotz]*$/i
 /** Readers refuse these, take them for line breaks, or hide them. The library writes them unescaped. */
 const INVISIBLE = /[\u007f-\u00a0\u2028\u2029\ufffe\uffff\p{Cf}]/gu
 
-export function formatYaml(data: unknown, options: { readonly lineWidth?: number } = {}): string {
+interface YamlOptions {
+  readonly lineWidth?: number
+  /** Precedes the data. */
+  readonly comment?: string
+  /** Selects the mappings that are written as `{key: value}`. */
+  readonly isInline?: (mapping: YAMLMap) => boolean
+}
+
+export function formatYaml(data: unknown, { comment, isInline, ...options }: YamlOptions = {}): string {
   const document = new Document(data)
+  document.commentBefore = comment?.replace(/^/gm, ' ') ?? null
   visit(document, {
-    Scalar(_key, scalar) {
-      if (typeof scalar.value === 'string' && needsQuotes(scalar.value)) scalar.type = 'QUOTE_DOUBLE'
+    Map(_key, mapping) {
+      if (isInline?.(mapping)) mapping.flow = true
+    },
+    Scalar(_key, scalar, path) {
+      if (typeof scalar.value !== 'string') return
+      if (needsQuotes(scalar.value)) scalar.type = 'QUOTE_DOUBLE'
+      // Inside braces, readers of YAML 1.1 may end an unquoted value at these.
+      else if (/[?:]/.test(scalar.value) && path.some(node => isMap(node) && node.flow)) scalar.type = 'QUOTE_SINGLE'
     },
   })
-  return document.toString(options).replace(INVISIBLE, escaped)
+  return document.toString({ ...options, flowCollectionPadding: false }).replace(INVISIBLE, escaped)
 }
 
 const needsQuotes = (text: string): boolean =>

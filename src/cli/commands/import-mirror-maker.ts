@@ -1,5 +1,5 @@
 /** `lockstep import mirror-maker`: prints a links file for the flows of MirrorMaker 2, and what it cannot express. */
-import { isMap, parseDocument, visit } from 'yaml'
+import type { YAMLMap } from 'yaml'
 import { ImportError, placeText } from '../../mirror-maker/flow.ts'
 import { type ImportResult, importLinks } from '../../mirror-maker/import-links.ts'
 import { readArgumentFile, readStdin } from '../argument-file.ts'
@@ -31,10 +31,8 @@ export const importMirrorMaker: CommandAction<Options> = async (context, paths, 
   const { links, findings } = result
   if (context.format === 'json') printData(context, { links })
   else {
-    const comments = [wrapText(HEADING, COMMENT_COLUMNS), ...reportOf(result, COMMENT_COLUMNS)].join('\n\n')
-    terminal.out(
-      `${comments.replace(/^(?=.)/gm, ' ').replace(/^/gm, '#')}\n\n${withFiltersInLines(formatYaml({ links }, { lineWidth: 0 }))}`,
-    )
+    const comment = [wrapText(HEADING, COMMENT_COLUMNS), ...reportOf(result, COMMENT_COLUMNS)].join('\n\n')
+    terminal.out(formatYaml({ links }, { lineWidth: 0, comment, isInline: isFilter }))
   }
   terminal.err(
     reportOf(result, terminal.columns())
@@ -88,11 +86,5 @@ function reportOf({ findings, unused }: ImportResult, columns: number): string[]
   ]
 }
 
-/** Puts each filter, or each half of an ACL filter, on one line. */
-function withFiltersInLines(yaml: string): string {
-  const document = parseDocument(yaml)
-  visit(document, (_key, node) => {
-    if (isMap(node) && (node.has('patternType') || node.has('permissionType'))) node.flow = true
-  })
-  return document.toString({ lineWidth: 0, flowCollectionPadding: false })
-}
+/** True for a name filter, and for each half of an ACL filter. */
+const isFilter = (mapping: YAMLMap): boolean => mapping.has('patternType') || mapping.has('permissionType')
