@@ -19,6 +19,8 @@ export type FilterKind = 'topicFilters' | 'groupFilters' | 'subjectFilters'
 
 /** Every name is matched against every expression on the event loop. */
 const REGEX_FILTERS_MAX = 100
+/** The state record of a link stores each property as a string of Kafka's protocol. */
+const TEXT_BYTES_MAX = 32_767
 
 /** True if a filter includes the name and none excludes it. */
 export function isSelected(filters: readonly NameFilter[], name: string): boolean {
@@ -90,6 +92,11 @@ export const nameFiltersRow = (kind: FilterKind, doc: string): ConfigRow<string>
   allowed: `{"${kind}":[{"name","patternType","filterType"${kind === 'groupFilters' ? ',"topicTypes"' : ''}}]}`,
   doc,
   parse: text => {
+    const bytes = Buffer.byteLength(text)
+    if (bytes > TEXT_BYTES_MAX)
+      throw new ConfigValueError(
+        `has ${bytes} bytes (limit ${TEXT_BYTES_MAX}). Replace lists of names with PREFIXED or REGEX filters`,
+      )
     parseNameFilters(text, kind)
     return text.trim() === '' ? '' : text
   },
