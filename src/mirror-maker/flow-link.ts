@@ -7,9 +7,10 @@ import { parseLinkConfigs } from '../link/config/link-configs.ts'
 import { alwaysCopied } from '../link/config/topic-rules.ts'
 import { connectionConfigs } from './connection.ts'
 import type { Connector, Flow } from './flow.ts'
+import { isEveryName, listedName } from './java-patterns.ts'
 import { type Policy, type PolicyContext, policyOf } from './replication-policy.ts'
 import type { Report } from './report.ts'
-import { excludedConfigs, isEveryName, type Selection, selectGroups, selectTopics } from './selection.ts'
+import { excludedConfigs, type Selection, selectGroups, selectTopics } from './selection.ts'
 
 type Configs = Record<string, string | boolean | number | object>
 
@@ -166,10 +167,8 @@ function aclSync(
     return {}
   }
   const isEverything = topics.included.some(isEveryName)
-  const isNamed =
-    !isEverything &&
-    topics.included.length <= NAMED_ACL_TOPICS_MAX &&
-    topics.included.every(({ patternType }) => patternType === 'LITERAL')
+  const names = topics.included.flatMap(pattern => listedName(pattern) ?? [])
+  const isNamed = names.length === topics.included.length && names.length <= NAMED_ACL_TOPICS_MAX
   // Grants for other topics could open topics of the same name at the destination.
   const isEnabled = isExact && !topics.hasExclusions && (isEverything || isNamed)
   warn(
@@ -178,8 +177,13 @@ function aclSync(
           'Set acl.sync.enable to false unless both clusters have an authorizer.'
       : 'ACL filters cannot select the same topics, so acl.sync.enable is false. Review acl.filters before you enable it.',
   )
-  const names = isNamed ? topics.included.map(({ name }) => ({ name })) : [{}]
-  const aclFilters = names.flatMap(named =>
+  const dotted = topics.included.find(({ patternType }) => patternType === 'REGEX')
+  if (isNamed && dotted)
+    warn(
+      `A dot in '${dotted.name}' matches any character, as in MirrorMaker, but ACL filters take exact names. ` +
+        'Add an ACL filter for each topic that has another character in place of a dot.',
+    )
+  const aclFilters = (isNamed ? names.map(name => ({ name })) : [{}]).flatMap(named =>
     ACL_ACCESS.map(access => ({
       resourceFilter: { resourceType: 'topic', patternType: 'literal', ...named },
       accessFilter: { ...access },

@@ -2,6 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { readYaml } from '../cli/commands/apply/yaml-reader.ts'
+import { parseAclFilters } from '../link/config/acl-filters.ts'
 import { parseDeclaredConfigs } from '../link/config/declared-configs.ts'
 import { isSelected, parseNameFilters } from '../link/config/name-filters.ts'
 import { UNSEALED } from './flow-link.ts'
@@ -10,6 +11,7 @@ import { type ImportOptions, importLinks } from './import-links.ts'
 const MIRROR = 'org.apache.kafka.connect.mirror'
 const IDENTITY = `replication.policy.class=${MIRROR}.IdentityReplicationPolicy`
 const TOPIC_FILTERS = 'auto.create.mirror.topics.filters'
+const GROUP_FILTERS = 'consumer.offset.group.filters'
 
 function imported(text: string, options: Partial<ImportOptions> = {}) {
   const readDocuments = (_file: string, content: string) => readYaml(content)
@@ -94,12 +96,50 @@ for (const [line, cause] of [
     equal(configs['auto.create.mirror.topics.enable'], false)
   })
 
-test('a long list of names with dots stays within the limits of a property', () => {
-  const names = Array.from({ length: 400 }, (_, index) => `com.example.topic${index}`)
-  for (const list of [names.join(), `^(${names.join('|')})$`]) {
-    const { errors, selected } = dedicated(`topics=${list}`)
-    deepEqual([errors, selected(...names, 'com.example.topic400')], ['', names])
-  }
+for (const [kind, itemOf] of Object.entries({
+  'names with dots': (name: string) => name,
+  'names with escaped dots': (name: string) => name.replaceAll('.', '\\\\.'),
+  prefixes: (name: string) => `${name.replaceAll('.', '\\\\.')}.*`,
+}))
+  test(`long lists of ${kind} fit into the record of a link, and select the same names`, () => {
+    const names = Array.from({ length: 600 }, (_, index) => `com.example.shop.orders.region${index}.events.v1`)
+    const [excluded, kept] = [names.slice(0, 300), names.slice(300)]
+    const others = ['com.example.shop.orders.region600.events.v1', 'com.example.shop.orders.region']
+    const [list, exclusions] = [names.map(itemOf), excluded.map(itemOf)]
+    for (const text of [list.join(), `^(${list.join('|')})$`]) {
+      const lines = ['topics', 'groups'].flatMap(key => [`${key}=${text}`, `${key}.exclude=${exclusions}`])
+      const { errors, selected, configs } = dedicated(...lines)
+      const [topics, groups] = [JSON.stringify(configs[TOPIC_FILTERS]), JSON.stringify(configs[GROUP_FILTERS])]
+      deepEqual([errors, selected(...names, ...others)], ['', kept])
+      const filters = parseNameFilters(groups, 'groupFilters')
+      deepEqual(
+        [...names, ...others].filter(name => isSelected(filters, name)),
+        kept,
+      )
+      ok(Math.max(topics.length, groups.length) <= 32_767)
+    }
+  })
+
+test('joined patterns keep their quantifiers, escapes and flags', () => {
+  const fill = Array.from({ length: 31 }, (_, index) => `ab.${index}`)
+  const selected = (items: string, ...names: string[]): string[] =>
+    dedicated(IDENTITY, `topics=${fill},${items}`).selected(...names)
+  deepEqual(selected('ab*c', 'ac', 'abbc', 'ab-7', 'ab'), ['ac', 'abbc', 'ab-7'])
+  deepEqual(selected('ab\\\\.x.', 'ab.xy', 'ab-xy'), ['ab.xy'])
+  deepEqual(selected('(?i)c.', 'CD', 'AB.7'), ['CD'])
+})
+
+test('a list that no link can store is an error with a remedy', () => {
+  const names = Array.from({ length: 1000 }, (_, index) => `${index}.${'x'.repeat(40)}`)
+  match(dedicated(`topics=${names}`).errors, /has \d+ bytes \(limit 32767\)\. Replace lists of names/)
+})
+
+test('names with dots count as listed names for the ACL sync and for mirrors that need a request', () => {
+  const { configs, warnings, links, selected } = dedicated(IDENTITY, 'topics=shop.orders,strimzi.cruisecontrol.metrics')
+  const names = new Set(parseAclFilters(JSON.stringify(configs['acl.filters'])).map(({ name }) => name))
+  deepEqual([configs['acl.sync.enable'], [...names]], [true, ['shop.orders', 'strimzi.cruisecontrol.metrics']])
+  deepEqual([links[0]?.mirrors, selected('shop-orders')], [['strimzi.cruisecontrol.metrics'], ['shop-orders']])
+  match(warnings, /A dot in 'shop\.orders' matches any character/)
 })
 
 test('a topic that is never created automatically is listed if the file names it', () =>

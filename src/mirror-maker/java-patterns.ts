@@ -15,8 +15,9 @@ const SHARED_ESCAPE = /^\\([^a-zA-Z0]|[dDwWsSbBAztnrfaxkpP]|x\{\w+\}|[pP]\{[LMNP
 const FLAGS = /^\(\?([a-zA-Z-]+)[:)]$/
 const LITERAL = /^([^\\.[\](){}*+?^$|]|\\[^a-zA-Z\d])$/u
 
-/** A property takes 100 expressions of 1,000 characters, and a list of names with dots can have more items. */
+/** A property takes 100 expressions of 1,000 characters and 32 KiB of JSON, for inclusions and exclusions together. */
 const EXPRESSIONS_MAX = 30
+const LIST_LENGTH_MAX = 8000
 const JOINED_LENGTH_MAX = 900
 
 export const quoted = (text: string): string => text.replace(/[\\.[\](){}*+?^$|]/g, '\\$&')
@@ -118,19 +119,43 @@ function translatedEscape(text: string, isInClass: boolean): string {
 const unsupported = (what: string): ConfigValueError =>
   new ConfigValueError(`uses ${what}, which RE2 syntax lacks or reads differently. Write the pattern without it`)
 
-/** Joins the expressions of a long list. */
+export const isEveryName = ({ name, patternType }: NamePattern): boolean => name === '*' && patternType === 'LITERAL'
+
+/** The one name that the user means, if any. The pattern `shop.orders` also matches names such as `shop-orders`. */
+export function listedName(pattern: NamePattern): string | undefined {
+  const { name, patternType } = pattern
+  if (patternType === 'REGEX') return /^\^?([\w-]+(?:\\?\.[\w-]+)+)\$?$/.exec(name)?.[1]?.replaceAll('\\', '')
+  return patternType === 'LITERAL' && !isEveryName(pattern) ? name : undefined
+}
+
+/** Joins the items of a long list into few expressions that match the same names. */
 export function compacted(patterns: readonly NamePattern[]): NamePattern[] {
-  const expressions = patterns.filter(({ patternType }) => patternType === 'REGEX')
-  if (expressions.length <= EXPRESSIONS_MAX) return [...patterns]
-  const names: string[] = []
-  for (const { name } of expressions) {
-    const closed = name.includes('(?') ? `(?:${name})` : name
-    const last = names.at(-1)
-    if (last !== undefined && last.length + closed.length < JOINED_LENGTH_MAX) names[names.length - 1] += `|${closed}`
-    else names.push(closed)
+  const expressionCount = patterns.filter(({ patternType }) => patternType === 'REGEX').length
+  const isLong = JSON.stringify(patterns).length > LIST_LENGTH_MAX
+  if (!isLong && expressionCount <= EXPRESSIONS_MAX) return [...patterns]
+  const isJoined = (pattern: NamePattern): boolean => (isLong ? !isEveryName(pattern) : pattern.patternType === 'REGEX')
+  const groups: string[][] = []
+  for (const expression of patterns.filter(isJoined).map(expressionOf).sort()) {
+    const last = groups.at(-1)
+    if (last && last.join('|').length + expression.length < JOINED_LENGTH_MAX) last.push(expression)
+    else groups.push([expression])
   }
   return [
-    ...patterns.filter(({ patternType }) => patternType !== 'REGEX'),
-    ...names.map((name): NamePattern => ({ name, patternType: 'REGEX' })),
+    ...patterns.filter(pattern => !isJoined(pattern)),
+    ...groups.map((group): NamePattern => ({ name: alternationOf(group), patternType: 'REGEX' })),
   ]
+}
+
+function expressionOf({ name, patternType }: NamePattern): string {
+  if (patternType === 'REGEX') return name.includes('(?') ? `(?:${name})` : name
+  return quoted(name) + (patternType === 'PREFIXED' ? '.*' : '')
+}
+
+/** Writes the start that the expressions share only once, as in `shop.(?:orders|payments)`. */
+function alternationOf(expressions: readonly string[]): string {
+  const starts = expressions.map(expression => /^(?:(?:[\w.-]|\\\.)(?![*+?{]))*/.exec(expression)?.[0] ?? '')
+  let shared = starts.length > 1 ? (starts[0] ?? '') : ''
+  while (!starts.every(start => start.startsWith(shared))) shared = shared.replace(/\\?.$/, '')
+  const rest = expressions.map(expression => expression.slice(shared.length)).join('|')
+  return shared === '' ? rest : `${shared}(?:${rest})`
 }

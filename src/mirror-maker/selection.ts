@@ -2,7 +2,7 @@
 import { isSelected, matches, type NameFilter } from '../link/config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored } from '../link/config/topic-rules.ts'
 import { type Connector, hasPlaceholder, type Setting } from './flow.ts'
-import { compacted, type NamePattern, translatePatterns } from './java-patterns.ts'
+import { compacted, isEveryName, listedName, type NamePattern, translatePatterns } from './java-patterns.ts'
 import type { Policy, PolicyContext } from './replication-policy.ts'
 
 export type Filter = Omit<NameFilter, 'topicTypes'>
@@ -49,9 +49,7 @@ export function selectTopics(connector: Connector, policy: Policy, context: Poli
       exclude ?? place,
       'MirrorMaker copies its heartbeat topics even if they are excluded. The link does not.',
     )
-  const named = included
-    .map(({ name }) => name)
-    .filter((name, index) => included[index]?.patternType === 'LITERAL' && selects(name))
+  const named = included.flatMap(pattern => listedName(pattern) ?? []).filter(selects)
   for (const name of named.filter(isNeverMirrored))
     report.error(include ?? place, `A link never mirrors ${name}, because the topic belongs to its cluster.`)
   const skipped = SPECIAL_TOPICS.filter(name => selects(name) && !named.includes(name))
@@ -78,8 +76,6 @@ export function excludedConfigs(connector: Connector, context: PolicyContext): (
   const patterns = patternsOf(exclusionOf(connector, 'config.properties', context), '', context)
   return name => patterns.some(pattern => matches(withTypes({ ...pattern, filterType: 'EXCLUDE' }), name))
 }
-
-export const isEveryName = ({ name, patternType }: NamePattern): boolean => name === '*' && patternType === 'LITERAL'
 
 const withTypes = (filter: Filter): NameFilter => ({ ...filter, topicTypes: [] })
 

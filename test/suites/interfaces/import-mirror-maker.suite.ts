@@ -19,8 +19,22 @@ import { chosenRounds, chosenSeed } from '../../support/scenarios/chance.ts'
 const seed = chosenSeed()
 
 /** Names on both sides of each default and each pattern below, whatever the seed generates. */
-const TOPICS = ['orders', 'pay.replica', 'eu-internal', 'mm2-x.internal', 'eu.target.pay', 'pay-v22', 'heartbeats']
+const TOPICS = [
+  'orders',
+  'pay.replica',
+  'eu-internal',
+  'mm2-x.internal',
+  'eu.target.pay',
+  'pay-v22',
+  'heartbeats',
+  'com.example.shop.region7.events',
+  'com.example.shop.region8-events',
+  'com.example.shop.region700.events',
+]
 const GROUPS = ['orders', 'connect-pay', 'console-consumer-1', '__pay', 'pay-v1']
+
+/** As separate filters, these would exceed the limits of a link property. */
+const LISTED = Array.from({ length: 700 }, (_, index) => `com.example.shop.region${index}.events`)
 
 /** Two flows from one cluster: `source` has the default policy and filters, `same` has the identity policy. */
 const flowsFrom = (bootstrap: string): Record<string, string> => ({
@@ -29,9 +43,9 @@ const flowsFrom = (bootstrap: string): Record<string, string> => ({
   'source->target.replication.policy.class': 'org.apache.kafka.connect.mirror.DefaultReplicationPolicy',
   'same.bootstrap.servers': bootstrap,
   'same->target.enabled': 'true',
-  'same->target.topics': String.raw`pay.*, .*[-.]v\\d+, \\p{Lower}+, (?i)ORDERS.*, .*internal`,
+  'same->target.topics': String.raw`${LISTED}, pay.*, .*[-.]v\\d+, \\p{Lower}+, (?i)ORDERS.*, .*internal`,
   'same->target.topics.exclude': String.raw`.*eu$|.*\\Qv22\\E`,
-  'same->target.groups': '.*pay.*, orders',
+  'same->target.groups': `${LISTED}, .*pay.*, orders`,
   'same->target.groups.exclude': '.*v1',
   'emit.checkpoints.enabled': 'true',
   'sync.group.offsets.enabled': 'true',
@@ -121,6 +135,7 @@ describe(`import mirror-maker (seed ${seed})`, { skip: skipWithout('java'), conc
     for (const entry of [
       'source.eu-internal',
       'source.heartbeats',
+      'com.example.shop.region8-events',
       'orders reads source.orders-0',
       '__pay reads orders-0',
     ])
