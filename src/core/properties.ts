@@ -39,7 +39,7 @@ function continues({ name, lines }: { name: string; lines: readonly string[] }, 
     if (last === '') return /^[\w.]+LoginModule\b/.test(source)
     return !/[;}]$/.test(last) && /^(;|required\b|[\w.-]+\s*=\s*["']|[\w.-]+=\S*;\s*$|[a-z]+[A-Z]\w*=)/.test(source)
   }
-  if (source.startsWith('-----')) return true
+  if (/^-----(BEGIN|END)/.test(source)) return true
   const isPem = lines.slice(0, 2).some(line => line.startsWith('-----BEGIN '))
   return isPem && !/-----END [A-Z0-9 ]+-----$/.test(last) && /^[A-Za-z0-9+/=\\\s]+$/.test(source)
 }
