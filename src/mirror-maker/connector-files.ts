@@ -15,12 +15,18 @@ export function findConnectors(
 ): void {
   const kind = node.at('apiVersion') && node.text('kind')
   const spec = kind === 'KafkaConnector' ? node.at('spec') : undefined
-  const config = node.at('connector.class') ? node : (spec ?? node).at('config')
+  // GET /connectors?expand=info&expand=status returns the two side by side.
+  const info = node.at('info')?.at('config')?.at('connector.class') && node.at('info')
+  const config = node.at('connector.class') ? node : (spec ?? info ?? node).at('config')
   const connectorClass = spec?.at('class') ?? config?.at('connector.class')
   if (kind === 'KafkaMirrorMaker2') found.deployments.push(readStrimziResource(node, secretsDir))
   else if (config && connectorClass) {
     const settings = new Map(config.children().map(child => [child.key, child.setting()]))
     settings.set('connector.class', { ...connectorClass.setting(), key: 'connector.class' })
+    const state = spec
+      ? (spec.at('state') ?? spec.at('pause'))
+      : (node.at('initial_state') ?? node.at('status')?.at('connector')?.at('state'))
+    if (state) settings.set('state', state.setting())
     found.connectors.push({ ...connectorClass.place, config: settings })
     found.others.push(...node.unread().map((setting): Setting => ({ ...setting, unused: 'runtime' })))
   } else if (kind !== undefined && !kind.endsWith('List'))

@@ -58,7 +58,7 @@ export function linkOf(flow: Flow, report: Report, { name, secretsDir, version }
   for (const one of [sourceConnector, checkpointConnector]) {
     report.take(one, 'enabled')
     for (const state of [report.take(one, 'state'), report.take(one, 'pause')])
-      if (state && !/^(running|false)$/.test(state.value))
+      if (state && !/^(running|false)$/i.test(state.value))
         report.warn(state, 'This connector is not running, but the link will. Set cluster.link.paused to prevent that.')
     report.skipRest(one)
   }
@@ -91,7 +91,7 @@ function taskOf(connector: Connector, report: Report, task: { name: string; key:
   const interval = report.take(connector, `${task.name}.interval.seconds`)
   const seconds = Number(interval?.value)
   if (enabled && !/^(true|false)$/i.test(enabled.value)) report.error(enabled, `${enabled.name} must be true or false.`)
-  if (interval && !/^-?\d+$/.test(interval.value)) report.error(interval, `${interval.name} must be a whole number.`)
+  if (interval && !/^[-+]?\d+$/.test(interval.value)) report.error(interval, `${interval.name} must be a whole number.`)
   const isOn = (enabled ? enabled.value.toLowerCase() === 'true' : task.isOn) && !(seconds < 0)
   const configs: Configs = seconds >= 0 ? { [task.key]: Math.min(Math.max(seconds, 1) * 1000, 2 ** 31 - 1) } : {}
   return { isOn, configs, setting: enabled ?? interval }
@@ -108,7 +108,7 @@ function creationConfigs(connector: Connector, report: Report): Configs {
   if (!refresh.isOn && refresh.setting)
     report.warn(refresh.setting, 'MirrorMaker looks for new topics only when it starts. The link keeps looking.')
   const factor = report.take(connector, 'replication.factor')
-  if (factor && !/^(-1|\+?[1-9]\d{0,3})$/.test(factor.value))
+  if (factor && !/^(-1|\+?0*[1-9]\d{0,3})$/.test(factor.value))
     report.error(factor, `${factor.name} must be a whole number above 0, or -1.`)
   const replicas = Number(factor?.value ?? DEFAULT_REPLICATION_FACTOR)
   const reset = report.take(connector, 'source.consumer.auto.offset.reset', 'consumer.auto.offset.reset')

@@ -52,10 +52,10 @@ export function importLinks(files: ReadonlyMap<string, string>, options: ImportO
 const targetAddress = (flow: Flow): string | undefined =>
   (flow.sourceConnector ?? flow.checkpointConnector)?.get('target.cluster.bootstrap.servers')?.value
 
-/** True for JSON and for Kubernetes resources. Any other text is read as properties. */
+/** True for JSON, Kubernetes resources and a connector in YAML. Any other text is read as properties. */
 const isDocument = (text: string): boolean =>
-  /^[[{]/.test(text.replace(/^[ \t]*(#|\/\/).*/gm, '').trimStart()) ||
-  /^[ -]*["']?(apiVersion|kind)["']? *:/m.test(text)
+  /^(\{|\[\s*[\]{["])/.test(text.replace(/^[ \t]*(#|\/\/).*/gm, '').trimStart()) ||
+  /^[ -]*(["']?apiVersion["']? *:|config: *$)|^--- *\{/m.test(text)
 
 function readDeployments(files: ReadonlyMap<string, string>, options: ImportOptions): Deployment[] {
   const found = { connectors: [] as FoundConnector[], deployments: [] as Deployment[], others: [] as Setting[] }
@@ -77,7 +77,10 @@ function readDeployments(files: ReadonlyMap<string, string>, options: ImportOpti
       found.others.push(...settings.filter(setting => config.get(setting.name) !== setting))
     }
     if (found.connectors.length + found.deployments.length === count)
-      throw new ImportError(`${file} contains no connector with "connector.class" and no KafkaMirrorMaker2 resource`)
+      throw new ImportError(
+        `${file} contains no connector with "connector.class", and no KafkaConnector or KafkaMirrorMaker2 resource. ` +
+          'From Connect, save GET /connectors?expand=info. From a ConfigMap or a Secret, save the file that it holds',
+      )
   }
   return [...found.deployments, pairConnectors(found.connectors), { flows: [], settings: found.others }]
 }

@@ -10,7 +10,8 @@ import { singleLine, wrapText } from '../text-width.ts'
 import { UsageError } from '../usage-error.ts'
 import { counted } from '../words.ts'
 import { formatYaml } from '../yaml-output.ts'
-import { pastingProblems, readYaml, type YamlDocument, YamlError } from './apply/yaml-reader.ts'
+import { pastingProblems } from './apply/yaml-reader.ts'
+import { readDocuments } from './connector-documents.ts'
 
 interface Options {
   readonly target?: string
@@ -21,6 +22,8 @@ interface Options {
 const COMMENT_COLUMNS = 78
 const HEADING =
   'Imported from MirrorMaker 2. The topics that it has written cannot become mirrors, and are copied again.'
+/** A no-break space is no mistake in a comment of a properties file, or between the words of a value. */
+const FREE_TEXT = /^[ \t]*!.*|\u00a0(?<=[=:].*[^\s,=:]\u00a0)(?=[^\s,])/gm
 
 export const importMirrorMaker: CommandAction<Options> = async (context, paths, options) => {
   const { terminal } = context
@@ -55,25 +58,12 @@ function translate(files: ReadonlyMap<string, string>, options: Options): Import
     throw new UsageError(`--kafka-version must be a version such as 3.9, not "${version}"`)
   if (!/^\/[^:{}"\\]*$/.test(secretsDir))
     throw new UsageError('--secrets-dir must be an absolute path without : { } " or \\')
-  const [pasted] = [...files].flatMap(([file, text]) => pastingProblems(text, file))
+  const [pasted] = [...files].flatMap(([file, text]) => pastingProblems(text.replace(FREE_TEXT, ''), file))
   if (pasted) throw new UsageError(pasted)
   try {
     return importLinks(files, { target, version, secretsDir: secretsDir.replace(/\/+$/, ''), readDocuments })
   } catch (error) {
     throw error instanceof ImportError ? new UsageError(error.message) : error
-  }
-}
-
-function readDocuments(file: string, text: string): YamlDocument[] {
-  try {
-    return readYaml(text)
-  } catch (error) {
-    if (!(error instanceof YamlError)) throw error
-    if (error.message.includes('{{'))
-      throw new UsageError(`${file}:${error.line}: {{ … }} is an unrendered template; render the file first`)
-    // The parser's messages can end with text of the file, which may be a secret.
-    const [cause] = error.message.replace('invalid YAML: ', '').split(/: |"|\\/)
-    throw new UsageError(`${file}:${error.line}: invalid JSON or YAML: ${cause}`)
   }
 }
 

@@ -2,7 +2,17 @@
  * Reads the YAML of links files into plain values with their lines. It resolves aliases and checks keys itself,
  * because the library needs quadratic time for both.
  */
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseAllDocuments, type YAMLMap } from 'yaml'
+import {
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  type ParsedNode,
+  parseAllDocuments,
+  type ScalarTag,
+  type YAMLMap,
+} from 'yaml'
 
 export type Path = readonly (string | number)[]
 
@@ -44,13 +54,21 @@ interface Entry {
   readonly value: Value
 }
 
+/** How the files of another program differ from links files. */
+interface Dialect {
+  /** The scalars that this program converts. The result has their canonical text. */
+  readonly tags?: readonly ScalarTag[]
+  /** A key may be repeated, and each key or merge overrides the earlier ones. */
+  readonly isLastKeyKept?: boolean
+}
+
 /** Throws YamlError for the first mistake, because later ones are mostly its consequences. */
-export function readYaml(text: string): YamlDocument[] {
+export function readYaml(text: string, { tags = [], isLastKeyKept = false }: Dialect = {}): YamlDocument[] {
   const lineCounter = new LineCounter()
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter }
-  const resolver = new Resolver(lineAt)
-  return parseAllDocuments(text, { ...options, customTags: ['null'] }).map(document => {
+  const resolver = new Resolver(lineAt, isLastKeyKept)
+  return parseAllDocuments(text, { ...options, customTags: ['null', ...tags] }).map(document => {
     const error = document.errors[0] ?? document.warnings[0]
     if (error) {
       const line = lineAt(error.pos[0])
@@ -97,11 +115,13 @@ function offsetOf(root: Entry, path: Path): number {
 /** Visits each node once. An alias shares the value of its anchor, and is charged with that value's size. */
 class Resolver {
   readonly #lineAt: (offset: number) => number
+  readonly #isLastKeyKept: boolean
   readonly #anchors = new Map<string, Value>()
   #expandedBytes = 0
 
-  constructor(lineAt: (offset: number) => number) {
+  constructor(lineAt: (offset: number) => number, isLastKeyKept: boolean) {
     this.#lineAt = lineAt
+    this.#isLastKeyKept = isLastKeyKept
   }
 
   resolveDocument(contents: ParsedNode | null): Value {
@@ -153,7 +173,7 @@ class Resolver {
       const name = this.#resolve(key, level).content ?? 'null'
       if (typeof name !== 'string') return this.#refuse(key, isMap(key) ? TEMPLATE : 'a list cannot be a key')
       const remedy = name === '<<' ? '; to merge several mappings, write <<: [*first, *second]' : ''
-      if (own.has(name)) this.#refuse(key, `invalid YAML: Map keys must be unique${remedy}`)
+      if (own.has(name) && !this.#isLastKeyKept) this.#refuse(key, `invalid YAML: Map keys must be unique${remedy}`)
       own.add(name)
       const value = this.#resolve(node, level)
       if (name === '<<' && isScalar(key) && key.type === 'PLAIN') this.#merge(entries, key, value)
@@ -166,10 +186,11 @@ class Resolver {
     const sources = Array.isArray(value.content)
       ? [...(value.entries?.values() ?? [])].map(item => item.value)
       : [value]
-    for (const source of sources) {
+    for (const source of this.#isLastKeyKept ? sources.toReversed() : sources) {
       if (!source.entries || Array.isArray(source.content))
         this.#refuse(key, '<< takes a mapping or a list of mappings')
-      for (const [name, entry] of source.entries) if (!entries.has(name)) entries.set(name, entry)
+      for (const [name, entry] of source.entries)
+        if (this.#isLastKeyKept || !entries.has(name)) entries.set(name, entry)
     }
   }
 
