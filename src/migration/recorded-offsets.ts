@@ -177,15 +177,19 @@ export async function commitOffsets(
 ): Promise<GroupResult[]> {
   const present = new Map((await cluster.topics()).map(topic => [topic.name, topic]))
   const recorded = new Map(topics.map(row => [row.topic, row]))
+  const logs = new Map<string, Promise<PartitionLog>>()
   const checked = async ({ topic: old, partition, source_offset: offset }: RecordedOffset) => {
     const name = prefix === undefined ? old : prefix + recorded.get(old)?.source_topic
     const topic = present.get(name)
     if (!topic || partition >= topic.partitions.length) throw new Error(`${name}-${partition} has no mirror yet`)
     if (topic.topicId === recorded.get(old)?.topic_id)
       throw new Error(`"${name}" is still MirrorMaker's topic. Delete it, and let the link mirror it`)
-    const { start, end } = await openLog(cluster, { topic: name, partition, isolation: 'read_uncommitted' })
+    const key = `${name}-${partition}`
+    const log = logs.get(key) ?? openLog(cluster, { topic: name, partition, isolation: 'read_uncommitted' })
+    logs.set(key, log)
+    const { start, end } = await log
     // A consumer would reset an offset outside the log.
-    if (end < offset) throw new Error(`${name}-${partition} has not reached offset ${offset} yet. Wait, and try again`)
+    if (end < offset) throw new Error(`${key} has not reached offset ${offset} yet. Wait, and try again`)
     return { topic, partition, offset: Math.max(start, offset), deleted: Math.max(0, start - offset) }
   }
   return await mapBounded([...Map.groupBy(offsets, ({ group }) => group)], CONCURRENT_READS, async ([group, rows]) => {

@@ -1,0 +1,47 @@
+/** Recording and committing offsets on fake clusters. The first-and-last-steps suite runs both against Kafka. */
+import { deepEqual, equal } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { HostCluster } from '../kill-switch/host-cluster.ts'
+import { commitOffsets, type RecordedOffsets } from './recorded-offsets.ts'
+
+/** Has no groups, and the topic `orders` with one partition that starts and ends at offset 5. */
+function fakeCluster(topicId: string, clusterId = 'cluster'): { cluster: HostCluster; lookups: unknown[] } {
+  const lookups: unknown[] = []
+  const listOffsets = async (...lookup: unknown[]): Promise<Map<number, number>> => {
+    lookups.push(lookup)
+    return new Map([[0, 5]])
+  }
+  const cluster = {
+    kafka: { listOffsets },
+    topics: async () => [{ name: 'orders', topicId, partitions: [{ partitionIndex: 0 }] }],
+    send: async () => ({ clusterId }),
+    retrying: (work: () => unknown) => work(),
+    groups: async () => [],
+    groupOffsets: async () => [],
+    hasMembers: async () => false,
+  }
+  return { cluster: cluster as unknown as HostCluster, lookups }
+}
+
+const GROUPS = ['a', 'b', 'c']
+const RECORDED: RecordedOffsets = {
+  topics: [{ topic: 'orders', topic_id: 'old', source_topic: 'orders', offsets_only_at_target: 0 }],
+  offsets: GROUPS.map(group => ({
+    group,
+    topic: 'orders',
+    partition: 0,
+    source_offset: 5,
+    repeats_at_most: 0,
+    unread_only_at_target: 0,
+    is_also_at_source: false,
+  })),
+}
+
+test('the start and the end of a partition are read once for all groups', async () => {
+  const { cluster, lookups } = fakeCluster('new')
+  deepEqual(
+    await commitOffsets(cluster, RECORDED, { prefix: undefined, dryRun: true }),
+    GROUPS.map(group => ({ group, committed: 1, error: null })),
+  )
+  equal(lookups.length, 2)
+})
