@@ -1,8 +1,9 @@
 /** Recording and committing offsets on fake clusters. The first-and-last-steps suite runs both against Kafka. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ZERO_UUID } from '../core/uuid.ts'
 import type { HostCluster } from '../kill-switch/host-cluster.ts'
-import { commitOffsets, type RecordedOffsets } from './recorded-offsets.ts'
+import { commitOffsets, type RecordedOffsets, recordOffsets } from './recorded-offsets.ts'
 
 /** Has no groups, and the topic `orders` with one partition that starts and ends at offset 5. */
 function fakeCluster(topicId: string, clusterId = 'cluster'): { cluster: HostCluster; lookups: unknown[] } {
@@ -44,4 +45,14 @@ test('the start and the end of a partition are read once for all groups', async 
     GROUPS.map(group => ({ group, committed: 1, error: null })),
   )
   equal(lookups.length, 2)
+})
+
+test('one cluster as source and target is recognized by its topic ids, or without them by its cluster id', async () => {
+  const topicCount = async (source: [string, string], target: [string, string]): Promise<number> => {
+    const clusters = { source: fakeCluster(...source).cluster, target: fakeCluster(...target).cluster }
+    return (await recordOffsets(clusters, { prefix: '', isSelected: () => true })).topics.length
+  }
+  equal(await topicCount([ZERO_UUID, 'east'], [ZERO_UUID, 'west']), 1)
+  equal(await topicCount(['one', 'east'], ['other', 'east']), 1)
+  for (const id of [ZERO_UUID, 'one']) await rejects(topicCount([id, 'east'], [id, 'east']), /the same cluster/)
 })

@@ -3,11 +3,13 @@ import { hash } from 'node:crypto'
 import { type Static, Type } from 'typebox'
 import { mapBounded } from '../core/bounded-work.ts'
 import { messageOf } from '../core/errors.ts'
+import { ZERO_UUID } from '../core/uuid.ts'
 import type { HostCluster, HostTopic } from '../kill-switch/host-cluster.ts'
 import { isNeverMirrored } from '../link/config/topic-rules.ts'
 import { isControl } from '../protocol/batches/batch-header.ts'
 import { batchesIn } from '../protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../protocol/batches/records-of.ts'
+import { MetadataApi } from '../protocol/messages/03-metadata.ts'
 import { type Copy, firstSharedOffset, type PartitionLog, type SeenRecord, sourcePosition } from './group-positions.ts'
 
 const Count = Type.Integer({ minimum: 0 })
@@ -108,13 +110,18 @@ async function copiedPartitions(
   { prefix, isSelected }: Parameters<typeof recordOffsets>[1],
 ): Promise<CopiedPartition[]> {
   const [sourceTopics, targetTopics] = await Promise.all([source.topics(), target.topics()])
+  const [sourceId, targetId] = await Promise.all([clusterIdOf(source), clusterIdOf(target)])
+  // Clusters from one template can share their id, so topic ids decide. Brokers before Kafka 2.8 have none.
+  const isSame = (one: HostTopic, other: HostTopic): boolean =>
+    one.name === other.name && one.topicId === other.topicId && (one.topicId !== ZERO_UUID || sourceId === targetId)
   const originals = new Map(sourceTopics.map(topic => [prefix + topic.name, topic]))
   const wanted = targetTopics
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap(topic => {
       const original = originals.get(topic.name)
       if (!original || original.isInternal || isNeverMirrored(original.name) || !isSelected(original.name)) return []
-      if (original.topicId === topic.topicId) throw new Error('the source and the target are the same cluster')
+      if (isSame(original, topic))
+        throw new Error('the source and the target are the same cluster. Check --source-bootstrap-server')
       if (topic.partitions.length > original.partitions.length)
         throw new Error(`"${topic.name}" has more partitions than its source. Leave it out with --pattern`)
       return topic.partitions.map(({ partitionIndex: partition }) => ({ topic, sourceTopic: original.name, partition }))
@@ -132,6 +139,9 @@ async function copiedPartitions(
     return { ...one, ...copy, sharedFrom: await firstSharedOffset(copy) }
   })
 }
+
+const clusterIdOf = async (cluster: HostCluster): Promise<string | null> =>
+  (await cluster.send('any', MetadataApi, { topics: [], allowAutoTopicCreation: false })).clusterId
 
 async function openLog(
   { kafka }: HostCluster,
