@@ -1,7 +1,6 @@
 /** `lockstep import record-offsets` and `lockstep import commit-offsets` */
 import { writeFile } from 'node:fs/promises'
 import { RE2JS } from 're2js'
-import { Value } from 'typebox/value'
 import { readArgumentFile } from '../cli/argument-file.ts'
 import type { CommandAction } from '../cli/command-row.ts'
 import { PartlyFailed } from '../cli/failure.ts'
@@ -9,7 +8,12 @@ import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import { counted } from '../cli/words.ts'
 import { messageOf } from '../core/errors.ts'
-import { commitOffsets, RecordedOffsets, recordOffsets } from '../migration/recorded-offsets.ts'
+import {
+  commitOffsets,
+  parseRecordedOffsets,
+  type RecordedOffsets,
+  recordOffsets,
+} from '../migration/recorded-offsets.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
 interface RecordOptions extends ClusterOptions {
@@ -103,10 +107,8 @@ export const commitOffsetsCommand: CommandAction<CommitOptions> = async (context
 function readRecorded(file: string): RecordedOffsets {
   const text = readArgumentFile(file)
   try {
-    const recorded: unknown = JSON.parse(text)
-    if (Value.Check(RecordedOffsets, recorded)) return recorded
-  } catch {
-    // It is reported below, like JSON of another form.
+    return parseRecordedOffsets(text)
+  } catch (error) {
+    throw new UsageError(`${file}: ${messageOf(error)}. Use the file that lockstep import record-offsets has written`)
   }
-  throw new UsageError(`${file} was not written by lockstep import record-offsets`)
 }

@@ -1,9 +1,9 @@
 /** Recording and committing offsets on fake clusters. The first-and-last-steps suite runs both against Kafka. */
-import { deepEqual, equal, rejects } from 'node:assert/strict'
+import { deepEqual, equal, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '../core/uuid.ts'
 import type { HostCluster } from '../kill-switch/host-cluster.ts'
-import { commitOffsets, type RecordedOffsets, recordOffsets } from './recorded-offsets.ts'
+import { commitOffsets, parseRecordedOffsets, type RecordedOffsets, recordOffsets } from './recorded-offsets.ts'
 
 /** Has no groups, and the topic `orders` with one partition that starts and ends at offset 5. */
 function fakeCluster(topicId: string, clusterId = 'cluster'): { cluster: HostCluster; lookups: unknown[] } {
@@ -55,4 +55,12 @@ test('one cluster as source and target is recognized by its topic ids, or withou
   equal(await topicCount([ZERO_UUID, 'east'], [ZERO_UUID, 'west']), 1)
   equal(await topicCount(['one', 'east'], ['other', 'east']), 1)
   for (const id of [ZERO_UUID, 'one']) await rejects(topicCount([id, 'east'], [id, 'east']), /the same cluster/)
+})
+
+test('a mistake in an edited file is named', () => {
+  const text = JSON.stringify(RECORDED)
+  deepEqual(parseRecordedOffsets(text), RECORDED)
+  throws(() => parseRecordedOffsets(text.replace(':5', ':"5"')), /\/offsets\/0\/source_offset must be integer/)
+  throws(() => parseRecordedOffsets(text.replace('orders', 'other')), /"orders", which "topics" does not list/)
+  throws(() => parseRecordedOffsets('{}'), /the JSON must have required properties topics, offsets/)
 })

@@ -1,6 +1,7 @@
 /** Records the positions of groups in MirrorMaker's topics as source offsets, and commits them on the mirrors. */
 import { hash } from 'node:crypto'
 import { type Static, Type } from 'typebox'
+import { Value } from 'typebox/value'
 import { mapBounded } from '../core/bounded-work.ts'
 import { messageOf } from '../core/errors.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
@@ -15,7 +16,7 @@ import { type Copy, firstSharedOffset, type PartitionLog, type SeenRecord, sourc
 const Count = Type.Integer({ minimum: 0 })
 const MaybeCount = Type.Union([Count, Type.Null()])
 
-export const RecordedOffsets = Type.Object({
+const RecordedOffsets = Type.Object({
   topics: Type.Array(
     Type.Object({
       topic: Type.String(),
@@ -40,6 +41,20 @@ export const RecordedOffsets = Type.Object({
 })
 export type RecordedOffsets = Static<typeof RecordedOffsets>
 type RecordedOffset = RecordedOffsets['offsets'][number]
+
+/** Throws an error that names the first mistake. The operator may have edited the file. */
+export function parseRecordedOffsets(text: string): RecordedOffsets {
+  const recorded: unknown = JSON.parse(text)
+  if (!Value.Check(RecordedOffsets, recorded)) {
+    const [first] = Value.Errors(RecordedOffsets, recorded)
+    throw new Error(`${first?.instancePath || 'the JSON'} ${first?.message}`)
+  }
+  // Without the id of MirrorMaker's topic, source offsets could be committed on that topic, and skip records.
+  const topics = new Set(recorded.topics.map(({ topic }) => topic))
+  const unlisted = recorded.offsets.find(({ topic }) => !topics.has(topic))
+  if (unlisted) throw new Error(`"offsets" has the topic "${unlisted.topic}", which "topics" does not list`)
+  return recorded
+}
 
 interface Clusters {
   readonly source: HostCluster
