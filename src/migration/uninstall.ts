@@ -2,6 +2,7 @@
 import { type Acl, exactFilter } from '../client/acl-requests.ts'
 import { deleteTopics } from '../client/topic-requests.ts'
 import { listed } from '../core/listed.ts'
+import { ZERO_UUID } from '../core/uuid.ts'
 import { isProbe } from '../destination/client/fence/default-access.ts'
 import { storedGrants } from '../destination/client/fence/kept-access.ts'
 import { clientStateTopicName, nodesGroupId } from '../destination/client/members/names.ts'
@@ -12,6 +13,7 @@ import { fetchLinkState } from '../kill-switch/link-state.ts'
 import { topicsWithoutRunningNodes } from '../kill-switch/running-nodes.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { decodeStateRecord } from '../link/state/records/record-codec.ts'
+import { recordKinds } from '../link/state/records/state-key.ts'
 import { aclKey } from '../metadata/acl.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
@@ -81,7 +83,16 @@ async function clientGrants(cluster: HostCluster): Promise<Acl[]> {
 }
 
 /** Only a link's deletion releases its mirrors and subjects. */
-function requireNoLinks(state: DesiredState): void {
+export function requireNoLinks(state: DesiredState): void {
+  // The zero id is the scope of the records that belong to no link, and of those with an unreadable key.
+  const problem =
+    state.unreadable().find(({ key }) => key.kind === recordKinds.link)?.reason ?? state.problemOf(ZERO_UUID)
+  if (problem !== undefined)
+    throw new Error(
+      `cannot check whether the cluster has a link: ${problem}. ` +
+        'Run this command with the Lockstep version that wrote the record, or a newer one. ' +
+        `If the record is damaged, check that no topic is still a mirror, and delete the ${OWN_PREFIX} topics with Kafka's tools.`,
+    )
   const names = [...state.links()].map(({ name }) => name)
   if (names.length > 0)
     throw new Error(`the cluster has these links: ${listed(names)}. Start a node, and run \`lockstep link delete\`.`)
