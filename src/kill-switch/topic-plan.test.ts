@@ -47,19 +47,13 @@ test('retention is restored only if it is known, wanted and unchanged by the ope
   equal(retention({ configs: new Map([...fenceConfigs, ['retention.ms', '9']]) }), undefined)
 })
 
-test("a forwarding fence gives the compression back, and leaves an operator's DENY", () => {
-  const fenced = {
-    configs: new Map([...fenceConfigs, ...forwardingConfigs]),
-    acls: new Set([aclKey(denyWrite('orders'))]),
-  }
-  const outcome = (more: Partial<NonNullable<TopicFacts['mirror']>>) => {
-    const planned = plan({ ...fenced, mirror: { ...mirror, ...more } })
-    return [planned?.configs.get('compression.type'), planned?.acls.length]
-  }
-  deepEqual(outcome({ fence: 'forwarding' }), [null, 0])
-  deepEqual(outcome({ fence: 'changing', trueConfigs: new Map([['compression.type', 'zstd']]) }), ['zstd', 1])
-  deepEqual(outcome({}), [undefined, 1], 'with the standard fence, gzip is the intended value')
-  equal(plan({ ...fenced, configs: new Map(), mirror: { ...mirror, fence: 'forwarding' } }), undefined)
+test('a forwarding fence gives the compression back', () => {
+  const fenced = { configs: new Map([...fenceConfigs, ...forwardingConfigs]) }
+  const compression = (more: Partial<NonNullable<TopicFacts['mirror']>>) =>
+    plan({ ...fenced, mirror: { ...mirror, ...more } })?.configs.get('compression.type')
+  equal(compression({ fence: 'forwarding' }), null)
+  equal(compression({ fence: 'changing', trueConfigs: new Map([['compression.type', 'zstd']]) }), 'zstd')
+  equal(compression({}), undefined, 'with the standard fence, gzip is the intended value')
   match(String(plan({ ...fenced, mirror: undefined })?.warnings), /keeps compression.type=gzip/)
 })
 
@@ -120,6 +114,7 @@ test("a DENY that is also the operator's stays, with a warning", () => {
   deepEqual(plan({ acls })?.acls, [denyWrite('orders')])
   const kept = plan({ acls, keptAcls: ['deny'] })
   deepEqual(kept?.acls, [])
-  match(String(kept?.warnings), /"orders" keeps a DENY WRITE/)
+  match(String(kept?.warnings), /"orders" has a DENY WRITE/)
+  match(String(plan({ acls, mirror: undefined })?.warnings), /Create it again if it was yours too/)
   equal(plan({ acls, keptAcls: ['deny'], configs: new Map() }), undefined)
 })

@@ -4,6 +4,7 @@ import { parsePlan } from '../destination/joined/hand-over-plan.ts'
 import type { FenceAcl } from '../link/ports/index.ts'
 import type { MirrorRecord } from '../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../link/state/records/mirror-topic-state.ts'
+import { keptDenyText } from '../link/tasks/acls/fence-acls.ts'
 import { type AclEntry, aclKey } from '../metadata/acl.ts'
 import type { HostTopic } from './host-cluster.ts'
 
@@ -40,8 +41,6 @@ export interface TopicPlan {
   readonly warnings: readonly string[]
 }
 
-const KEPT_DENY =
-  'keeps a DENY WRITE for User:* that is not part of the write fence. Delete it if clients are to write.'
 const SIZE_LIMIT = 'max.message.bytes'
 
 export const hasFenceLimit = (configs: TopicFacts['configs']): boolean =>
@@ -49,12 +48,10 @@ export const hasFenceLimit = (configs: TopicFacts['configs']): boolean =>
 
 /** Returns undefined for a mirror whose fence is already removed. Throws if the topic cannot be released. */
 export function planTopic(facts: TopicFacts): TopicPlan | undefined {
-  const { topic, mirror, brokerIds } = facts
+  const { topic, mirror, brokerIds, keptAcls: kept = [] } = facts
   const isLimited = hasFenceLimit(facts.configs)
   if (!mirror && ![...fenceConfigs].every(([key, value]) => facts.configs.get(key) === value))
     throw new Error('it is not a mirror topic')
-  // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
-  const kept: readonly FenceAcl[] = mirror?.fence === 'forwarding' ? ['allow', 'deny'] : (facts.keptAcls ?? [])
   const entries = { deny: denyWrite(topic.name), allow: allowAll(topic.name) }
   const present = (['deny', 'allow'] as const).filter(name => facts.acls.has(aclKey(entries[name])))
   const ours = present.filter(name => !kept.includes(name))
@@ -85,7 +82,7 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     fencedConfigs: facts.configs,
     warnings: [
       ...warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
-      ...(present.includes('deny') && kept.includes('deny') ? [`"${topic.name}" ${KEPT_DENY}`] : []),
+      ...(present.includes('deny') && kept.includes('deny') ? [`${keptDenyText(`"${topic.name}"`)}.`] : []),
     ],
   }
 }
@@ -111,7 +108,7 @@ function restoredConfigs({ mirror, configs, keepRetention, syncedConfigs }: Topi
   )
 }
 
-function warningsOf({ topic: { name }, mirror, configs }: TopicFacts, inSyncMin: number): string[] {
+function warningsOf({ topic: { name }, mirror, configs, acls }: TopicFacts, inSyncMin: number): string[] {
   const warnings: string[] = []
   if (!mirror)
     warnings.push(
@@ -120,6 +117,10 @@ function warningsOf({ topic: { name }, mirror, configs }: TopicFacts, inSyncMin:
     )
   else if (mirror.state.startsWith('PENDING_') && mirror.state !== 'PENDING_STOPPED')
     warnings.push(`"${name}" is ${mirror.state}. The other cluster may accept writes to this topic too.`)
+  if (!mirror && acls.has(aclKey(denyWrite(name))))
+    warnings.push(
+      `The DENY WRITE for User:* on "${name}" is taken for the fence's. Create it again if it was yours too.`,
+    )
   if (!mirror && [...forwardingConfigs].every(([key, value]) => configs.get(key) === value))
     warnings.push(`"${name}" keeps compression.type=gzip. Delete that config if its link forwarded produce requests.`)
   const minIsr = Number(configs.get('min.insync.replicas'))

@@ -69,6 +69,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     overriddenConfigs: new Set(forwardingConfigs.keys()),
     risks: mirrors => forwardingRisks(this.#options.controller.image, mirrors),
     presentAcls: topic => fenceAclsOf(this.#options.controller.image, topic, this.#options.security).map(nameOf),
+    hasSizeLimit: topic => !missingConfigs(this.#options.controller.image, topic).has(SIZE_LIMIT),
   }
   readonly releases: ReleaseValidator
   readonly #options: JoinedFenceOptions
@@ -228,14 +229,12 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     topic: TopicImage,
     { configs: meant, keptAcls }: HandOverCompletion,
   ): Promise<readonly RefusedConfig[]> {
-    const kind = this.#options.kindOf(topic.id)
     const { target, changes } = this.#planRelease(topic.id, meant)
     const refused = await changeConfigs(target, changes)
     this.releases.end(topic.id, refused)
     const blocker = refused.find(blocksWrites)
     if (blocker) throw new Error(blockerText(blocker))
-    // A forwarding fence has no ACLs, so an entry that looks like one is an operator's.
-    if (kind !== 'forwarding') await this.#deleteAcls(topic.name, keptAcls)
+    await this.#deleteAcls(topic.name, keptAcls)
     return refused
   }
 

@@ -113,6 +113,10 @@ export class FakeFence {
         overriddenConfigs: new Set([FORWARDING_KEY]),
         risks: () => this.forwardingRisks,
         presentAcls: topic => this.acls.get(topic) ?? [],
+        hasSizeLimit: topic =>
+          [...this.#topics.values()].some(
+            ({ name, configs }) => name === topic && configs.get('max.message.bytes') === '78',
+          ),
       },
       change: ({ topicId, kind, configs, keptAcls }) =>
         process.effect('change fence', () => {
@@ -161,8 +165,7 @@ export class FakeFence {
           this.kept.set(topicId, [...keptPartitions])
           if (keptAcls.includes('allow')) this.keptAllows.add(topicId)
           const name = this.#topics.get(topicId)?.name ?? ''
-          if (!this.forwarding.has(topicId))
-            this.acls.set(name, this.acls.get(name)?.filter(acl => keptAcls.includes(acl)) ?? [])
+          this.acls.set(name, this.acls.get(name)?.filter(acl => keptAcls.includes(acl)) ?? [])
           this.taken.delete(topicId)
           if (this.forwarding.delete(topicId)) this.#compress(topicId, undefined)
           const topic = this.#topics.get(topicId)
@@ -183,6 +186,8 @@ export class FakeFence {
 
   #close(topicId: Uuid): void {
     const topic = this.#topics.get(topicId)
-    if (topic && this.#overridden.size > 0) topic.configs = this.configsOf(topic.configs)
+    if (!topic || !this.isExternal) return
+    topic.configs = this.configsOf(topic.configs)
+    this.acls.set(topic.name, ['allow', 'deny'])
   }
 }

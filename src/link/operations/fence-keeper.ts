@@ -11,6 +11,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { WakeLoop } from '../../core/wake-loop.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { IncidentKind } from '../mirror/partition/partition-metrics.ts'
+import type { FenceAcl } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import { isBecomingMirror, isFenced } from '../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -88,13 +89,13 @@ export class FenceKeeper {
   }
 
   async #restore(topicId: Uuid): Promise<void> {
-    const { destination, admin, desired, topicConfigs, logger, clock } = this.#context
+    const { destination, desired, topicConfigs, logger, clock } = this.#context
     const record = [...desired.mirrorsOfTopic(topicId)].find(isFenced)
     if (!record || desired.problemOf(record.linkId) !== undefined || !destination.topicById(topicId)) return
     try {
       const taken = await this.#giveUpTaken(record)
       if (taken === record.startOffsets.length) return
-      const changed = (await admin().fence?.restore(topicId)) ?? []
+      const changed = await this.#restoreFence(record)
       if (changed.length > 0)
         await this.report(topicId, { kind: 'fence_changed', reason: `restored: ${changed.join(', ')}` })
       await topicConfigs.updateFence(topicId)
@@ -110,6 +111,20 @@ export class FenceKeeper {
       })
       clock.after(retryMs, () => this.#check([topicId]))
     }
+  }
+
+  /** An ACL that the operator has deleted comes back as the fence's alone, so that it ends with the mirror. */
+  async #restoreFence(record: MirrorRecord): Promise<readonly string[]> {
+    const { destination, admin, changes } = this.#context
+    const isPresent = (name: FenceAcl) => destination.fence?.forwarding?.presentAcls(record.mirrorTopic).includes(name)
+    const deleted = record.operatorAcls?.filter(name => !isPresent(name)) ?? []
+    const changed = (await admin().fence?.restore(record.topicId)) ?? []
+    if (deleted.length > 0)
+      await changes.update(record, now => ({
+        ...now,
+        operatorAcls: now.operatorAcls?.filter(name => !deleted.includes(name)) ?? [],
+      }))
+    return changed
   }
 
   /** Fails the partitions that were reassigned away from the Lockstep nodes, and resolves to their number. */

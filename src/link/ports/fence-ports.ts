@@ -23,6 +23,8 @@ export interface ForwardingFence {
   risks(topicIds: readonly Uuid[]): readonly string[]
   /** The entries that exist for this topic name, whether or not a fence has created them. */
   presentAcls(topic: string): readonly FenceAcl[]
+  /** True if the topic has a fence's `max.message.bytes`, even if no mirror's record accounts for it. */
+  hasSizeLimit(topic: string): boolean
 }
 
 export interface FenceChange {

@@ -4,8 +4,11 @@
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ZERO_UUID } from '../../core/uuid.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
+import type { FenceAcl } from '../ports/index.ts'
+import { denyWrites, markerOf } from '../tasks/acls/write-block-acls.ts'
 
 const overridden = new Map([
   ['max.message.bytes', '78'],
@@ -64,6 +67,54 @@ test('a topic that is restored is fenced, and what its configs are meant to be i
     [],
   )
   equal(east.isWritable('orders'), true)
+  await fixture.stop()
+})
+
+const deny = denyWrites('orders')
+const origins: Record<string, { readonly prepare: (east: PeerCluster) => void; readonly kept: FenceAcl[] }> = {
+  "an operator's DENY": { prepare: () => {}, kept: ['deny'] },
+  "a cutover's write block": { prepare: east => east.cluster.changeAcls(() => [deny, markerOf(deny)]), kept: [] },
+  'the DENY of a fence whose record is lost': {
+    prepare: ({ cluster }) => cluster.fence.disturb(cluster.topicNamed('orders')?.topicId ?? ZERO_UUID, overridden),
+    kept: [],
+  },
+}
+
+for (const [origin, { prepare, kept }] of Object.entries(origins))
+  test(`${origin} ${kept.length > 0 ? 'outlasts' : 'ends with'} the mirror that a restore makes`, async () => {
+    const fixture = await diverged()
+    const { east } = fixture
+    east.cluster.fence.acls.set('orders', ['deny'])
+    prepare(east)
+    // The second round starts from a STOPPED record. Each request is repeated behind the fence, after a crash.
+    for (const round of ['first', 'second']) {
+      east.process.failNext('take over', new Error('a copy is being made'))
+      await request(east, 'truncate-and-restore')
+      await east.start()
+      await fixture.settle()
+      await request(east, 'truncate-and-restore')
+      await fixture.pass(3000)
+      deepEqual([east.status('orders'), east.cluster.fence.acls.get('orders')], ['ACTIVE', ['allow', 'deny']], round)
+      await request(east, 'failover')
+      await fixture.pass(1000)
+      deepEqual([east.status('orders'), east.cluster.fence.acls.get('orders')], ['STOPPED', kept], round)
+    }
+    await fixture.stop()
+  })
+
+test('a DENY that the operator deletes after a restore ends with the fence that has put it back', async () => {
+  const fixture = await diverged()
+  const { east } = fixture
+  const { fence } = east.cluster
+  fence.acls.set('orders', ['deny'])
+  await request(east, 'truncate-and-restore')
+  await fixture.pass(2000)
+  fence.acls.set('orders', ['allow'])
+  await fixture.pass(15_000)
+  fence.acls.set('orders', ['allow', 'deny'])
+  await request(east, 'failover')
+  await fixture.pass(1000)
+  deepEqual([east.status('orders'), fence.acls.get('orders')], ['STOPPED', []])
   await fixture.stop()
 })
 

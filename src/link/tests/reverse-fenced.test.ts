@@ -274,3 +274,32 @@ test('markers that a broker let in after the source was closed go to the mirror,
     await fixture.stop()
   }
 })
+
+test("an operator's DENY from before the fence outlasts the mirror that a reverse makes", async () => {
+  const fixture = await fencedPeers('partition 0 is being copied')
+  const { east, west } = fixture
+  const { fence } = east.cluster
+  await runAction(west, reversed)
+  await fixture.pass(8000)
+  fence.acls.set('orders', ['deny'])
+  fence.copying = undefined
+  await fixture.pass(8000)
+  deepEqual([east.status('orders'), fence.acls.get('orders')], ['ACTIVE', ['allow', 'deny']])
+  await responded(fixture, runAction(east, 'promote'))
+  await fixture.pass(8000)
+  deepEqual([east.status('orders'), fence.acls.get('orders')], ['STOPPED', ['deny']])
+  await fixture.stop()
+})
+
+test("the deletion of a reverse's source that has no fence yet leaves an operator's DENY", async () => {
+  const fixture = await fencedPeers('partition 0 is being copied')
+  const { east, west } = fixture
+  east.cluster.fence.acls.set('orders', ['deny'])
+  await runAction(west, reversed)
+  await fixture.pass(8000)
+  equal(east.status('orders'), 'PENDING_MIRROR')
+  east.cluster.deleteTopic('orders')
+  await fixture.pass(2000)
+  deepEqual([east.status('orders'), east.cluster.fence.acls.get('orders')], [undefined, ['deny']])
+  await fixture.stop()
+})

@@ -37,7 +37,7 @@ export async function changeFence(context: Context, id: MirrorId): Promise<void>
     const { topicId, mirrorTopic } = record
     const begin = (now: MirrorRecord): MirrorRecord => {
       const intended = now.fence === undefined ? topicConfigs.keptOf(topicId, keys) : []
-      const operatorAcls = operatorAclsOf(desired, destination.fence, mirrorTopic)
+      const operatorAcls = operatorAclsOf(context, mirrorTopic)
       return { ...now, fence: 'changing', operatorAcls, trueConfigs: new Map([...now.trueConfigs, ...intended]) }
     }
     // Each write wakes the reconciler, so a retry that wrote again would skip its backoff and flood the state topic.

@@ -119,7 +119,7 @@ export async function finishMirrorCreation(
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
   // An earlier attempt may have created the fence's ACLs.
-  const operatorAcls = mayBeOurs ? [] : operatorAclsOf(context.desired, context.destination.fence, creation.mirrorTopic)
+  const operatorAcls = mayBeOurs ? [] : operatorAclsOf(context, creation.mirrorTopic)
   const fence = fenceOf(context, creation)
   const topic = await createTopic(context, creation, { mayBeOurs, operatorAcls, fence })
   await bind(context, topic, {

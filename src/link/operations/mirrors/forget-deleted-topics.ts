@@ -2,6 +2,7 @@
 import type { StateRecord } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
+import { keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 
 type Context = Pick<
   OperationContext,
@@ -10,13 +11,14 @@ type Context = Pick<
 
 export async function forgetDeletedTopics(context: Context): Promise<void> {
   const { desired, destination, changes, logger } = context
-  for (const { linkId, mirrorTopic, topicId, state, fence, operatorAcls } of [...desired.mirrors()]) {
+  for (const record of [...desired.mirrors()]) {
+    const { linkId, mirrorTopic, topicId, state } = record
     if (state === 'STOPPED' || destination.topicById(topicId) || desired.problemOf(linkId) !== undefined) continue
     await context.runtime(linkId)?.stopFetching(mirrorTopic)
     // A mirror of the same name may have been created meanwhile.
     if (desired.mirror(linkId, mirrorTopic)?.topicId !== topicId) continue
     // Remove the external fence before the record. A fence left by a crash would block a new topic of this name.
-    if (fence !== 'forwarding') await context.admin().fence?.forget(mirrorTopic, operatorAcls)
+    await context.admin().fence?.forget(mirrorTopic, keptFenceAcls(desired, record))
     await changes.transition({ linkId, mirrorTopic, topicId }, { event: 'delete', reason: 'its topic was deleted' })
     logger.info('removed a mirror whose topic was deleted', { topic: mirrorTopic })
   }

@@ -10,6 +10,7 @@ import { assertTransition, type OperationContext, topicNameQueue } from '../../r
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { MirrorRecord, RestoreRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
 import { entryState } from '../../state/transition.ts'
+import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import { type DecidedRestore, decideRestore, type RestoreContext, sum } from './continue-restore.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
@@ -94,16 +95,17 @@ async function accept(
     sourceTopicId: sourceTopic.topicId,
     sourceClusterId: link.remoteClusterId ?? '',
   }
+  const operatorAcls = operatorAclsOf(context, mirrorTopic)
   const reason = 'truncate-and-restore requested'
   if (assertRestorable(context, id))
     await context.changes.transition(id, { event: 'restore', reason }, record => {
-      return { ...record, ...source, ...closedFor(record, { restore, trueConfigs }) }
+      return { ...record, ...source, operatorAcls, ...closedFor(record, { restore, trueConfigs }) }
     })
   else {
     const startOffsets = Array.from({ length: topic.partitions }, () => 0)
     const entered = entryState('restore', { reason, timeMs })
     const record = { linkId, mirrorTopic, topicId: topic.topicId, createdTimeMs: timeMs, startOffsets }
-    await context.changes.create({ ...record, ...source, ...entered, restore, trueConfigs }, [])
+    await context.changes.create({ ...record, ...source, ...entered, restore, trueConfigs, operatorAcls }, [])
   }
   context.chains.learn(context.changes.current(id), chain)
 }

@@ -2,10 +2,17 @@
  * Recognizes the ACLs with which a Lockstep cluster fences its mirrors. They last only as long as the mirror, so ACL
  * sync does not copy them.
  */
-import { type AclBinding, type ExternalFence, type FenceAcl, fenceAllowOf } from '../../ports/index.ts'
+import {
+  type AclBinding,
+  type Destination,
+  type ExternalFence,
+  type FenceAcl,
+  fenceAllowOf,
+} from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
+import { admitsWriters } from '../../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { allowEveryone, denyWrites } from './write-block-acls.ts'
+import { allowEveryone, denyWrites, isWriteBlock } from './write-block-acls.ts'
 
 const TOPIC = 2
 const LITERAL = 3
@@ -27,35 +34,54 @@ const syncedFenceAcls = (desired: DesiredState, topic: string): FenceAcl[] =>
     desired.links().some(({ linkId }) => desired.ownsAcl(linkId, ENTRIES[name](topic))),
   )
 
-/** The entries that must outlast the mirror's fence, because they are an operator's or synced too. */
-export const keptFenceAcls = (
-  desired: DesiredState,
-  { mirrorTopic, operatorAcls = [] }: Pick<MirrorRecord, 'mirrorTopic' | 'operatorAcls'>,
-): FenceAcl[] => [...new Set([...operatorAcls, ...syncedFenceAcls(desired, mirrorTopic)])]
+/** False if the record's fence has no ACLs, or does not exist yet. */
+const hasFenceAcls = (record: MirrorRecord): boolean => record.fence !== 'forwarding' && !admitsWriters(record)
 
-/** For a stop and its dry run, because the operator expects a writable topic. */
+/** The entries that must outlast the mirror's fence, because they are an operator's or synced too. */
+export const keptFenceAcls = (desired: DesiredState, record: MirrorRecord): FenceAcl[] =>
+  hasFenceAcls(record)
+    ? [...new Set([...(record.operatorAcls ?? []), ...syncedFenceAcls(desired, record.mirrorTopic)])]
+    : ['allow', 'deny']
+
+/** The warning about a DENY that stays, because the operator expects a writable topic. */
+export const keptDenyText = (subject: string): string =>
+  `${subject} has a DENY WRITE for User:* that was created by an operator or synced from the source, and that stays. ` +
+  'Delete it with kafka-acls.sh if clients are to write'
+
+/** For a stop and its dry run. */
 export function keptDenyWarnings(
   desired: DesiredState,
   fence: ExternalFence | undefined,
   record: MirrorRecord,
 ): string[] {
-  const isKept = record.fence === 'forwarding' || keptFenceAcls(desired, record).includes('deny')
-  if (!isKept || !fence?.forwarding?.presentAcls(record.mirrorTopic).includes('deny')) return []
-  return [
-    'the topic has a DENY WRITE for User:* that was created by an operator or synced from the source, and that stays. ' +
-      'Delete it with kafka-acls.sh if clients are to write',
-  ]
+  const isPresent = fence?.forwarding?.presentAcls(record.mirrorTopic).includes('deny')
+  return isPresent && keptFenceAcls(desired, record).includes('deny') ? [keptDenyText('the topic')] : []
 }
 
-/** An operator's entries that equal the fence's. Kafka merges equal ACLs, so call it before the fence has any. */
-export function operatorAclsOf(desired: DesiredState, fence: ExternalFence | undefined, topic: string): FenceAcl[] {
-  const present = fence?.forwarding?.presentAcls(topic) ?? []
+interface Parts {
+  readonly desired: DesiredState
+  readonly destination: Pick<Destination, 'fence' | 'acls'>
+}
+
+/**
+ * An operator's entries that equal the fence's. Kafka merges equal ACLs, so record them before a fence adds its own.
+ * Lockstep has created the entries of an earlier fence or of a cutover's write block, and they end with the mirror.
+ */
+export function operatorAclsOf({ desired, destination }: Parts, topic: string): FenceAcl[] {
+  const fence = destination.fence?.forwarding
+  const present = fence?.presentAcls(topic) ?? []
   if (present.length === 0) return []
   // The fence of a deleted mirror is removed just before its record.
-  const records = [...desired.links()].flatMap(({ linkId }) => desired.mirror(linkId, topic) ?? [])
-  const fenced = records.find(({ state, fence: kind }) => state !== 'STOPPED' && kind !== 'forwarding')
+  const running = [...desired.links()]
+    .flatMap(({ linkId }) => desired.mirror(linkId, topic) ?? [])
+    .filter(({ state }) => state !== 'STOPPED')
+  const fenced = running.find(hasFenceAcls)
   if (fenced) return present.filter(name => fenced.operatorAcls?.includes(name))
-  return present.filter(name => !syncedFenceAcls(desired, topic).includes(name))
+  if (running.every(admitsWriters) && fence?.hasSizeLimit(topic)) return []
+  const here = destination.acls()
+  const markers = here.kind === 'acls' ? here.acls : []
+  const synced = syncedFenceAcls(desired, topic)
+  return present.filter(name => !synced.includes(name) && !isWriteBlock(ENTRIES[name](topic), markers))
 }
 
 /** A fence has DENY WRITE or ALLOW ALL for every principal, or entries for those that it names. */

@@ -44,6 +44,12 @@ export const markerOf = (acl: AclBinding): AclBinding => ({
   permissionType: DENY,
 })
 
+/** True if `acls` hold the marker of this entry. */
+export function isWriteBlock(entry: AclBinding, acls: readonly AclBinding[]): boolean {
+  const marker = markerOf(entry)
+  return acls.some(acl => acl.resourceName === marker.resourceName && aclText(acl) === aclText(marker))
+}
+
 /** `recorded` are the link's own blocks. They are recognized even if a tool at the source has deleted their markers. */
 export function withoutWriteBlocks(
   acls: readonly AclBinding[],

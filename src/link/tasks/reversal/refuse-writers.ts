@@ -5,6 +5,7 @@
 
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { operatorAclsOf } from '../acls/fence-acls.ts'
 import { noteReversal, type ReversalParts, report, topicOf } from './reversal-parts.ts'
 
 /**
@@ -30,6 +31,7 @@ export async function refuseWriters(
       return undefined
     }
     const trueConfigs = topicConfigs.keptOf(topicId)
+    const operatorAcls = operatorAclsOf(parts, record.mirrorTopic)
     // Partitions may have been added meanwhile.
     const count = destination.topicById(topicId)?.partitions ?? record.startOffsets.length
     const startOffsets = Array.from({ length: count }, () => 0)
@@ -37,7 +39,14 @@ export async function refuseWriters(
     const { reversal } = await changes.update(id, current => {
       if (current.reversal?.writers !== 'admitted' || current.reversal.givenUp !== undefined) return current
       const leaving = { ...current.reversal, writers: 'leaving' as const, sinceMs: clock.nowMs() }
-      return { ...current, startOffsets, trueConfigs, reason: 'blocking client writes', reversal: leaving }
+      return {
+        ...current,
+        startOffsets,
+        trueConfigs,
+        operatorAcls,
+        reason: 'blocking client writes',
+        reversal: leaving,
+      }
     })
     if (reversal?.writers !== 'leaving') return undefined
     logger.info('blocking client writes to the source of a reverse', { topic: record.mirrorTopic })
