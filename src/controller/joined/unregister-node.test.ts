@@ -2,6 +2,7 @@
 import { deepStrictEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomUuid } from '../../core/uuid.ts'
+import { joinedImage, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
 import { type BrokerImage, emptyImage, type MetadataImage, type TopicImage } from '../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
@@ -61,4 +62,23 @@ test('one that is gone and empty is removed, or the refusal of the cluster is to
     unregisterNode(refused.controller, NODE),
     /rejected the controller request UnregisterBroker with CLUSTER_AUTHORIZATION_FAILED/,
   )
+})
+
+test('a node stays registered while the controller refuses to delete its configs', async () => {
+  const brokerConfigs = { [NODE]: { 'lockstep.node.draining': 'true', 'log.cleaner.threads': '2' } }
+  const image = joinedImage({ brokers: [lockstepBroker(NODE, { fenced: true })], brokerConfigs })
+  const { controller, requested } = controllerOf(image)
+  const deleted: string[] = []
+  let errorCode: number = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+  Object.assign(controller, {
+    incrementalAlterConfigs: async ([{ changes }]: [{ changes: { key: string }[] }]) => {
+      deleted.push(...changes.map(({ key }) => key))
+      return [{ errorCode, errorMessage: null }]
+    },
+  })
+  await rejects(unregisterNode(controller, NODE), /IncrementalAlterConfigs with CLUSTER_AUTHORIZATION_FAILED/)
+  deepStrictEqual([requested, deleted], [[], ['lockstep.node.draining']])
+  errorCode = ErrorCode.NONE
+  await unregisterNode(controller, NODE)
+  deepStrictEqual(requested, [NODE])
 })

@@ -4,8 +4,8 @@
  */
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isActiveBroker } from '../../metadata/lockstep-nodes.ts'
-import { ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
-import { DRAINING_CONFIG, isDraining } from '../../metadata/placement/usable-brokers.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { alterNodeConfigs, nodeConfigs } from '../../metadata/placement/node-configs.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { joinedError } from './joined-errors.ts'
 
@@ -20,16 +20,14 @@ export async function unregisterNode(
   const held = partitionsOn(image, node)
   const [example] = held
   if (example !== undefined) throw joinedError('NODE_HOLDS_PARTITIONS', { node, count: held.length, example })
-  // The controller changes only the configs of registered brokers, so this one could never be deleted afterwards.
-  if (broker && isDraining(image, node)) {
-    const resource = { type: ConfigResourceType.BROKER, name: String(node) }
-    const changes = [{ key: DRAINING_CONFIG, operation: 'delete', value: null } as const]
-    await controller.incrementalAlterConfigs([{ resource, changes }], { validateOnly: false })
-  }
+  const refusal = (api: string, error: string): Error =>
+    joinedError('CONTROLLER_REFUSED', { address: 'the active controller', api, error })
+  // The controller changes only the configs of registered brokers, so these could never be deleted afterwards.
+  const configs = broker ? nodeConfigs(image, node).map(([key]) => [key, null] as const) : []
+  const reason = await alterNodeConfigs(controller, node, configs)
+  if (reason !== undefined) throw refusal('IncrementalAlterConfigs', reason)
   const { errorCode } = await controller.cluster.unregisterBroker(node)
-  if (errorCode === ErrorCode.NONE) return
-  const error = errorName(errorCode)
-  throw joinedError('CONTROLLER_REFUSED', { address: 'the active controller', api: 'UnregisterBroker', error })
+  if (errorCode !== ErrorCode.NONE) throw refusal('UnregisterBroker', errorName(errorCode))
 }
 
 const partitionsOn = (image: MetadataImage, node: number): string[] =>

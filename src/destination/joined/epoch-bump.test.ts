@@ -29,10 +29,12 @@ test('an in-sync Kafka broker leads for a moment, and all is as before in a late
   const before = placed().leaderEpoch
   await begin()
   deepEqual(cluster.commands, [
+    `set lockstep.node.leader.${fakeId('orders')}.0 1`,
     'orders-0 to 1,1001,1002,2',
     'elect orders-0',
     'orders-0 to 1001,1002,1,2',
     'elect orders-0',
+    `delete lockstep.node.leader.${fakeId('orders')}.0`,
   ])
   const { leader, leaderEpoch, replicas } = placed()
   deepEqual([leader, leaderEpoch, replicas], [1001, before + 2, [1001, 1002, 1, 2]])
@@ -77,7 +79,7 @@ test('an addition that waits for a stopped broker does not prevent a new epoch',
 test('the order is restored where the election fails or its answer is lost, and the failure is told', async () => {
   for (const side of ['before', 'after'] as const) {
     const { cluster, placed, begin } = fixture()
-    cluster.failure = { after: 1, side }
+    cluster.failure = { after: 2, side }
     await rejects(begin())
     deepEqual(placed().replicas, [1001, 1, 2])
   }

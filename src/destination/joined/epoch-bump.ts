@@ -11,12 +11,13 @@ import type { ClusterCommands, NamedPartition } from '../../metadata/cluster-com
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isActiveBroker, isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
+import { alterNodeConfigs, followUpKey, followUpValue } from '../../metadata/placement/node-configs.ts'
 import { isPending, isStalled } from '../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 
 export interface EpochBumpOptions {
   readonly brokerId: number
-  readonly controller: Pick<Controller, 'image'> & {
+  readonly controller: Pick<Controller, 'image' | 'incrementalAlterConfigs'> & {
     readonly cluster: Pick<ClusterCommands, 'alterPartitionReassignments' | 'electLeaders'>
   }
   /** True if producers write to the mirror through the node that leads it. */
@@ -52,7 +53,13 @@ export class EpochBump {
     // Removing a replica would start an epoch too, but a broker outside the ISR may hold the only copy on Kafka.
     if (standby === undefined)
       throw new Error(`partition ${partition} cannot be truncated until a Kafka broker is in sync. Start its brokers`)
+    // If this node dies while the broker is the preferred leader, this tells the order from one that an operator chose.
+    const followUp = { topicId, partition, briefLeader: standby }
+    const reason = await alterNodeConfigs(controller, brokerId, [[followUpKey(followUp), followUpValue(followUp)]])
+    if (reason !== undefined)
+      logger.warn('could not store a reassignment, so no other node can complete it', { reason })
     await this.#ledBy(standby, about, before)
+    if (reason === undefined) await alterNodeConfigs(controller, brokerId, [[followUpKey(followUp), null]])
     const { leader, leaderEpoch } = this.#placed(topicId, partition)
     if (leader !== brokerId || leaderEpoch <= before.leaderEpoch)
       throw new Error(`partition ${partition} is led by ${leader} in epoch ${leaderEpoch} now`)

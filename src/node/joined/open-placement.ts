@@ -3,6 +3,7 @@
  * topics and of stand-ins, the mover; called by the start.
  */
 import { Evictor } from '../../controller/joined/placement/evictor.ts'
+import { FollowUps } from '../../controller/joined/placement/follow-ups.ts'
 import { javaReplicas } from '../../controller/joined/placement/java-replicas.ts'
 import { MirrorMover } from '../../controller/joined/placement/mirror-mover.ts'
 import { MirrorWatch } from '../../controller/joined/placement/mirror-watch.ts'
@@ -67,10 +68,11 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
     clock,
   })
   const shared = { brokerId, controller, ownerOf, clock, logger }
-  const evictor = new Evictor({ ...shared, random })
+  const followUps = new FollowUps(shared)
+  const evictor = new Evictor({ ...shared, followUps, random })
   const watch = new MirrorWatch({ ...shared, leadingProblem })
   const keeper = new OwnTopicKeeper(shared)
-  for (const each of [evictor, watch, keeper, new StalledRemovals(shared)]) {
+  for (const each of [followUps, evictor, watch, keeper, new StalledRemovals({ ...shared, followUps })]) {
     await controller.subscribe(each)
     startup.onStop(each.name, () => each.close())
     each.start()

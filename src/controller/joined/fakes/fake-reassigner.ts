@@ -18,6 +18,7 @@ export interface FakeReassignerOptions {
 
 export class FakeReassigner {
   placed: PartitionImage
+  refusesConfigs = false
   readonly subscribers: ImageSubscriber[] = []
   readonly #options: FakeReassignerOptions
   readonly #brokerConfigs: Record<number, Record<string, string>> = {}
@@ -55,10 +56,38 @@ export class FakeReassigner {
 
   async incrementalAlterConfigs(alterations: readonly ConfigAlteration[]) {
     return alterations.map(({ resource, changes }) => {
-      const values = changes.flatMap(({ key, value }) => (value === null ? [] : [[key, value]]))
-      this.#brokerConfigs[Number(resource.name)] = Object.fromEntries(values)
+      if (this.refusesConfigs) return { resource, errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: null }
+      const values = Object.entries(this.#brokerConfigs[Number(resource.name)] ?? {})
+      const kept = values.filter(([name]) => changes.every(({ key }) => key !== name))
+      const set = changes.flatMap(({ key, value }) => (value === null ? [] : [[key, value]]))
+      this.#brokerConfigs[Number(resource.name)] = Object.fromEntries([...kept, ...set])
       return { resource, errorCode: ErrorCode.NONE, errorMessage: null }
     })
+  }
+
+  /** The controller as a node sees it that is fenced after this many requests, and reaches it no more. */
+  mortalNode(id: number, requests: number) {
+    let left = requests
+    const mortal =
+      <Args extends unknown[], Result>(send: (...args: Args) => Promise<Result>) =>
+      async (...args: Args): Promise<Result> => {
+        if (left === 0) throw new Error('the node is dead')
+        const result = send(...args)
+        if (--left === 0) this.changeBroker(id, { fenced: true })
+        return await result
+      }
+    const kafka = this
+    const controller = {
+      get image(): MetadataImage {
+        return kafka.image
+      },
+      incrementalAlterConfigs: mortal(this.incrementalAlterConfigs.bind(this)),
+      cluster: {
+        alterPartitionReassignments: mortal(this.cluster.alterPartitionReassignments),
+        electLeaders: mortal(this.cluster.electLeaders),
+      },
+    }
+    return { controller, hasDied: (): boolean => left === 0 }
   }
 
   /** A broker that is fenced or shutting down leaves the ISR. */

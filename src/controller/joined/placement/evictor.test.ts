@@ -11,6 +11,7 @@ import { wholeImageDelta } from '../../../metadata/metadata-delta.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { Evictor } from './evictor.ts'
+import { FollowUps } from './follow-ups.ts'
 import { type TopicOwner, topicOwners } from './topic-owner.ts'
 
 const brokers = [javaBroker(1), javaBroker(2), javaBroker(3), lockstepBroker(1001), lockstepBroker(1002)]
@@ -24,7 +25,7 @@ function fixture(t: TestContext, topics: Topics, owned: Record<string, TopicOwne
   const state = { image: joinedImage({ brokers }), refusing: 0 }
   const publish = () => {
     state.image = joinedImage({ brokers, topics })
-    evictor.onImage(state.image, wholeImageDelta(state.image))
+    for (const each of [evictor, followUps]) each.onImage(state.image, wholeImageDelta(state.image))
   }
   const alterPartitionReassignments = async (reassignments: readonly Reassignment[]) => {
     await Promise.resolve()
@@ -39,22 +40,26 @@ function fixture(t: TestContext, topics: Topics, owned: Record<string, TopicOwne
     publish()
     return responses
   }
-  const evictor = new Evictor({
+  const shared = {
     brokerId: 1001,
     controller: {
       get image(): MetadataImage {
         return state.image
       },
       cluster: { alterPartitionReassignments },
+      incrementalAlterConfigs: async () => [],
     },
-    ownerOf: topic => owners.get(topic.name) ?? 'foreign',
+    ownerOf: (topic: { name: string }) => owners.get(topic.name) ?? 'foreign',
     clock,
-    random: seededRandom(1),
     logger: silentLogger,
-  })
-  t.after(() => evictor.close())
+  }
+  const followUps = new FollowUps(shared)
+  const evictor = new Evictor({ ...shared, followUps, random: seededRandom(1) })
   publish()
-  evictor.start()
+  for (const each of [evictor, followUps]) {
+    t.after(() => each.close())
+    each.start()
+  }
   return { evictor, requested, owners, clock, topics, state, publish }
 }
 

@@ -11,10 +11,10 @@ import type { ClusterCommands, Reassignment } from '../../../metadata/cluster-co
 import type { Controller, ImageSubscriber } from '../../../metadata/controller-port.ts'
 import type { MetadataDelta } from '../../../metadata/metadata-delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
-import { reassignmentGoal } from '../../../metadata/placement/reassignment.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { CheckLoop } from './check-loop.ts'
 import { evictionPlan, evictorOf, isOnLockstep, needsEviction } from './eviction-plan.ts'
+import type { FollowUps } from './follow-ups.ts'
 import type { TopicOwner } from './topic-owner.ts'
 
 export interface EvictorOptions {
@@ -24,6 +24,7 @@ export interface EvictorOptions {
   }
   /** From memory. Asked again and again: a mirror becomes foreign when it is promoted. */
   readonly ownerOf: (topic: TopicImage) => TopicOwner
+  readonly followUps: Pick<FollowUps, 'after'>
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
@@ -49,8 +50,6 @@ const RETRY_MS = 500
 const RETRY_MS_MAX = 30_000
 /** Partitions of one request. */
 const BATCH_MAX = 200
-/** A replication factor that could not be given back is given up after so many attempts, and told. */
-const SETTLE_ATTEMPTS_MAX = 20
 
 interface Eviction {
   readonly sinceMs: number
@@ -59,21 +58,12 @@ interface Eviction {
   error: string | null
 }
 
-interface Settling {
-  readonly topicId: Uuid
-  readonly partition: number
-  readonly replicas: readonly number[]
-  attempts: number
-  nextMs: number
-}
-
 /** To be subscribed to the controller. Its commands run beside the publication of images, never in it. */
 export class Evictor implements ImageSubscriber {
   readonly name = 'evictor'
   readonly #options: EvictorOptions
   readonly #hosted = new Set<Uuid>()
   readonly #evictions = new Map<string, Eviction>()
-  readonly #settling = new Map<string, Settling>()
   readonly #loop: CheckLoop
   /** Partitions that left, and attempts that failed, since the start. */
   evictedTotal = 0
@@ -86,8 +76,8 @@ export class Evictor implements ImageSubscriber {
       this.failuresTotal++
       logger.warn('could not reassign foreign partitions', { reason: messageOf(error) })
     }
-    const idleTopics = (): number => (this.#evictions.size + this.#settling.size > 0 ? 0 : this.#hosted.size)
-    this.#loop = new CheckLoop({ clock, check: () => this.#round(), failed, idleTopics })
+    const idleTopics = (): number => (this.#evictions.size > 0 ? 0 : this.#hosted.size)
+    this.#loop = new CheckLoop({ clock, check: () => this.#evict(), failed, idleTopics })
   }
 
   onImage(image: MetadataImage, delta: MetadataDelta): void {
@@ -134,12 +124,6 @@ export class Evictor implements ImageSubscriber {
       if (topic.partitions.some(partition => isOnLockstep(image, partition))) this.#hosted.add(topic.id)
   }
 
-  async #round(): Promise<boolean> {
-    const more = await this.#evict()
-    await this.#settle()
-    return more
-  }
-
   *#foreign(image: MetadataImage) {
     for (const id of this.#hosted) {
       const topic = image.topics.get(id)
@@ -179,14 +163,13 @@ export class Evictor implements ImageSubscriber {
     }
     this.#forget(seen)
     if (requested.length === 0) return false
-    const failed = await this.#reassign(requested)
-    for (const { topicId, partition, settle, replicas, topic } of requested) {
-      const key = keyOf(topicId, partition)
-      const error = failed.get(`${topic}-${partition}`)
-      const eviction = this.#evictions.get(key)
-      if (eviction) eviction.error = error ?? null
-      if (error !== undefined || settle.length <= (replicas?.length ?? 0)) continue
-      this.#settling.set(key, { topicId, partition, replicas: settle, attempts: 0, nextMs: 0 })
+    const followUps = requested
+      .filter(({ replicas, settle }) => settle.length > (replicas?.length ?? 0))
+      .map(({ topicId, partition, settle }) => ({ topicId, partition, replicas: settle }))
+    const failed = await this.#options.followUps.after(followUps, () => this.#reassign(requested))
+    for (const { topicId, partition, topic } of requested) {
+      const eviction = this.#evictions.get(keyOf(topicId, partition))
+      if (eviction) eviction.error = failed.get(`${topic}-${partition}`) ?? null
     }
     return requested.length >= BATCH_MAX
   }
@@ -197,31 +180,6 @@ export class Evictor implements ImageSubscriber {
       if ((this.#evictions.get(key)?.attempts ?? 0) > 0) this.evictedTotal++
       this.#evictions.delete(key)
     }
-  }
-
-  /** Gives back the replicas that a partition was meant to have, once it has left. */
-  async #settle(): Promise<void> {
-    const { controller, clock, logger } = this.#options
-    const { image } = controller
-    const nowMs = clock.monotonicMs()
-    const requested: Reassignment[] = []
-    for (const [key, settling] of this.#settling) {
-      const topic = image.topics.get(settling.topicId)
-      const placed = topic?.partitions[settling.partition]
-      const goal = placed ? reassignmentGoal(placed) : []
-      // Whoever moved it meanwhile, or deleted it, knows better.
-      if (!topic || !placed || settling.replicas.every(id => goal.includes(id))) this.#settling.delete(key)
-      else if (!isOnLockstep(image, placed) && settling.nextMs <= nowMs && requested.length < BATCH_MAX) {
-        settling.attempts++
-        settling.nextMs = nowMs + Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** Math.min(settling.attempts, 10))
-        requested.push({ topic: topic.name, partition: settling.partition, replicas: settling.replicas })
-        if (settling.attempts < SETTLE_ATTEMPTS_MAX) continue
-        this.#settling.delete(key)
-        const { partition, replicas } = settling
-        logger.warn('could not restore the replicas of a partition', { topic: topic.name, partition, replicas })
-      }
-    }
-    if (requested.length > 0) await this.#reassign(requested)
   }
 
   /** Resolves to what was refused. */

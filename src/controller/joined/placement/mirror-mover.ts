@@ -2,8 +2,9 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import type { ClusterCommands } from '../../../metadata/cluster-commands.ts'
-import type { ConfigOperation, Controller } from '../../../metadata/controller-port.ts'
-import { ConfigResourceType, type MetadataImage, type TopicImage } from '../../../metadata/metadata-image.ts'
+import type { Controller } from '../../../metadata/controller-port.ts'
+import type { MetadataImage, TopicImage } from '../../../metadata/metadata-image.ts'
+import { alterNodeConfigs } from '../../../metadata/placement/node-configs.ts'
 import { DRAINING_CONFIG, isDraining } from '../../../metadata/placement/usable-brokers.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { joinedError } from '../joined-errors.ts'
@@ -78,13 +79,9 @@ export class MirrorMover {
   }
 
   async #setDraining(node: number, draining: boolean): Promise<void> {
-    const operation: ConfigOperation = draining ? 'set' : 'delete'
-    const change = { key: DRAINING_CONFIG, operation, value: draining ? 'true' : null }
-    const resource = { type: ConfigResourceType.BROKER, name: String(node) }
-    const [response] = await this.#options.controller.incrementalAlterConfigs([{ resource, changes: [change] }], {
-      validateOnly: false,
-    })
-    const refused = response && refusal(response)
+    const refused = await alterNodeConfigs(this.#options.controller, node, [
+      [DRAINING_CONFIG, draining ? 'true' : null],
+    ])
     if (refused) throw joinedError('MOVE_REFUSED', { why: `${DRAINING_CONFIG} could not be changed: ${refused}` })
   }
 

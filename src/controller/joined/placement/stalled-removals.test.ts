@@ -9,9 +9,12 @@ import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../../core/logger.ts'
 import { fakeId, javaBroker, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
 import type { PartitionImage } from '../../../metadata/metadata-image.ts'
+import { alterNodeConfigs, nodeConfigs } from '../../../metadata/placement/node-configs.ts'
 import { isRunning } from '../../../metadata/placement/reassignment.ts'
+import { DRAINING_CONFIG } from '../../../metadata/placement/usable-brokers.ts'
 import { FakeReassigner } from '../fakes/fake-reassigner.ts'
 import { Evictor } from './evictor.ts'
+import { FollowUps } from './follow-ups.ts'
 import { MirrorMover } from './mirror-mover.ts'
 import { MirrorWatch } from './mirror-watch.ts'
 import { OwnTopicKeeper } from './own-topic-keeper.ts'
@@ -26,18 +29,23 @@ interface Setup {
   readonly placed?: PartitionImage
   readonly down?: readonly number[]
   readonly nodes?: readonly number[]
+  /** Node 1001 dies when the controller has applied this many of its requests. */
+  readonly diesAfter?: number
 }
 
 function fixture(t: TestContext, version: '3.9' | '4.3', setup: Setup) {
-  const { owner, placed = EVERYWHERE, down = [], nodes = [1001, 1002] } = setup
+  const { owner, placed = EVERYWHERE, down = [], nodes = [1001, 1002], diesAfter = Number.POSITIVE_INFINITY } = setup
   const clock = new ManualClock()
   const brokers = [...[1, 2, 3, 4].map(id => javaBroker(id)), ...nodes.map(id => lockstepBroker(id))]
   const kafka = new FakeReassigner({ version, brokers, topic: TOPICS[owner], placed })
   for (const id of down) kafka.changeBroker(id, { fenced: true })
   const shared = { controller: kafka, ownerOf: () => owner, clock, logger: silentLogger }
+  const mortal = kafka.mortalNode(1001, diesAfter)
   for (const brokerId of nodes) {
-    const options = { ...shared, brokerId }
+    const own = { ...shared, brokerId, controller: brokerId === 1001 ? mortal.controller : kafka }
+    const options = { ...own, followUps: new FollowUps(own) }
     const subscribers = [
+      options.followUps,
       new Evictor({ ...options, random: seededRandom(1) }),
       new MirrorWatch({ ...options, leadingProblem: () => undefined }),
       new OwnTopicKeeper(options),
@@ -58,7 +66,7 @@ function fixture(t: TestContext, version: '3.9' | '4.3', setup: Setup) {
     }
     return kafka.placed
   }
-  return { kafka, clock, settle, mover: new MirrorMover(shared) }
+  return { kafka, clock, settle, mortal, mover: new MirrorMover(shared) }
 }
 
 const summary = ({ leader, replicas, removingReplicas }: PartitionImage) => ({
@@ -182,6 +190,47 @@ for (const version of ['3.9', '4.3'] as const) {
       const { replicas, removingReplicas } = kafka.placed
       deepStrictEqual([replicas.includes(1001), replicas.includes(3), removingReplicas], [false, true, []])
     }
+  })
+
+  // The second request of each used to exist only in the memory of one node.
+  const interrupted = {
+    eviction: { owner: 'foreign', placed: partitionOn([1001, 1, 2]), down: [] },
+    'eviction without a broker': { owner: 'foreign', placed: partitionOn([1001, 1, 3]), down: [3] },
+    'stalled drain': {
+      owner: 'mirror',
+      placed: partitionOn([1003, 1, 2, 3, 1002], { removingReplicas: [1002] }),
+      down: [3],
+    },
+    'drain that needs a cancellation': {
+      owner: 'mirror',
+      placed: partitionOn([1003, 1, 2, 3, 1002], { removingReplicas: [1002], addingReplicas: [3] }),
+      down: [3],
+    },
+  } as const
+  for (const [name, setup] of Object.entries(interrupted))
+    test(`${version}: another node completes the ${name} wherever its node dies, and no config stays`, async t => {
+      for (let diesAfter = 1, hasDied = true; hasDied; diesAfter++) {
+        const { kafka, settle, mortal } = fixture(t, version, { ...setup, nodes: [1001, 1002, 1003], diesAfter })
+        if (setup.owner === 'mirror') await alterNodeConfigs(kafka, 1002, [[DRAINING_CONFIG, 'true']])
+        for (let round = 0; round < 5; round++) await settle()
+        hasDied = mortal.hasDied()
+        ok(hasDied || diesAfter > 3)
+        const { replicas, removingReplicas } = kafka.placed
+        ok(!replicas.includes(1002), `request ${diesAfter}`)
+        deepStrictEqual([replicas.filter(id => id < 1000).length, removingReplicas], [3, []], `request ${diesAfter}`)
+        deepStrictEqual(
+          [1001, 1003].flatMap(id => nodeConfigs(kafka.image, id)),
+          [],
+        )
+      }
+    })
+
+  test(`${version}: an eviction keeps the replication factor if the controller refuses the node's configs`, async t => {
+    const { kafka, settle } = fixture(t, version, { owner: 'foreign', placed: partitionOn([1, 2, 3]) })
+    kafka.refusesConfigs = true
+    kafka.placed = partitionOn([1001, 1, 2])
+    kafka.publish()
+    strictEqual((await settle()).replicas.filter(id => id < 1000).length, 3)
   })
 
   test(`${version}: an operator's reassignment between Kafka brokers is left alone`, async t => {

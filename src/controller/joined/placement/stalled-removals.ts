@@ -2,8 +2,8 @@
  * Completes reassignments that remove a Lockstep node and wait for a replica that is down: those of drains, moves and
  * evictions, whichever node or release requested them. A joined node runs one.
  *
- * The partition moves to the running replicas of its target first. A second request adds the stopped Kafka brokers
- * again, and stays pending until they return. Stopped nodes get their replicas back from the keepers.
+ * The partition moves to the running replicas of its target first. FollowUps then adds the stopped Kafka brokers
+ * again, which stays pending until they return. Stopped nodes get their replicas back from the keepers.
  */
 import type { Clock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
@@ -23,6 +23,7 @@ import {
 import { javaReplicas } from '../../../metadata/placement/usable-brokers.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { CheckLoop } from './check-loop.ts'
+import type { FollowUps } from './follow-ups.ts'
 import { type ReassigningController, type ReplicaTarget, replaceReassignments } from './replace-reassignments.ts'
 import type { TopicOwner } from './topic-owner.ts'
 
@@ -30,6 +31,7 @@ export interface StalledRemovalsOptions {
   readonly brokerId: number
   readonly controller: ReassigningController
   readonly ownerOf: (topic: TopicImage) => TopicOwner
+  readonly followUps: Pick<FollowUps, 'after'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -39,16 +41,11 @@ export interface StalledRemovalsOptions {
  */
 const WAIT_MS = 3000
 const BATCH_MAX = 200
-/** The controller keeps rejecting a broker that the operator has cordoned. */
-const RESTORE_ATTEMPTS_MAX = 20
 
-/** Kafka brokers that are to get their replicas back. */
-interface Restoration {
+interface Completion extends ReplicaTarget {
   readonly topicId: Uuid
-  readonly partition: number
-  readonly brokers: readonly number[]
-  attempts: number
-  nextMs: number
+  /** The target of the stalled reassignment. */
+  readonly goal: readonly number[]
 }
 
 /** To be subscribed to the controller. */
@@ -58,7 +55,6 @@ export class StalledRemovals implements ImageSubscriber {
   readonly #loop: CheckLoop
   /** Topics with a pending removal. */
   readonly #topics = new Set<Uuid>()
-  readonly #restorations = new Map<string, Restoration>()
   #dueMs = new Map<string, number>()
 
   constructor(options: StalledRemovalsOptions) {
@@ -88,13 +84,13 @@ export class StalledRemovals implements ImageSubscriber {
 
   async #check(): Promise<boolean> {
     const due = this.#dueTargets()
-    await this.#reassign(due)
-    const restored = this.#dueRestorations()
-    await this.#reassign(restored)
-    return Math.max(due.length, restored.length) >= BATCH_MAX
+    if (due.length === 0) return false
+    const followUps = due.map(({ topicId, partition, goal }) => ({ topicId, partition, replicas: goal }))
+    await this.#options.followUps.after(followUps, () => this.#reassign(due))
+    return due.length >= BATCH_MAX
   }
 
-  #dueTargets(): ReplicaTarget[] {
+  #dueTargets(): Completion[] {
     const { controller, brokerId, clock, ownerOf, logger } = this.#options
     const { image } = controller
     const nowMs = clock.monotonicMs()
@@ -102,7 +98,7 @@ export class StalledRemovals implements ImageSubscriber {
     this.#dueMs = new Map()
     // One node acts.
     if (lockstepNodes(image).find(({ isActive }) => isActive)?.brokerId !== brokerId) return []
-    const due: ReplicaTarget[] = []
+    const due: Completion[] = []
     for (const topic of [...this.#topics].flatMap(id => image.topics.get(id) ?? []))
       for (const [partition, placed] of topic.partitions.entries()) {
         const replicas = runningTarget(image, placed, ownerOf(topic))
@@ -112,41 +108,17 @@ export class StalledRemovals implements ImageSubscriber {
         const isDue = dueMs <= nowMs && due.length < BATCH_MAX
         this.#dueMs.set(key, isDue ? nowMs + WAIT_MS : dueMs)
         if (!isDue) continue
-        const brokers = javaReplicas(image, reassignmentGoal(placed)).filter(id => !replicas.includes(id))
-        if (brokers.length > 0)
-          this.#restorations.set(key, { topicId: topic.id, partition, brokers, attempts: 0, nextMs: 0 })
-        logger.info('completing a reassignment without its stopped replicas', { topic: topic.name, partition, brokers })
-        due.push({ topic: topic.name, partition, replicas })
+        logger.info('completing a reassignment without its stopped replicas', {
+          topic: topic.name,
+          partition,
+          replicas,
+        })
+        due.push({ topic: topic.name, topicId: topic.id, partition, replicas, goal: reassignmentGoal(placed) })
       }
-    return due
-  }
-
-  #dueRestorations(): ReplicaTarget[] {
-    const { controller, clock, logger } = this.#options
-    const { image } = controller
-    const nowMs = clock.monotonicMs()
-    const due: ReplicaTarget[] = []
-    for (const [key, restoration] of this.#restorations) {
-      const { topicId, partition, brokers, nextMs } = restoration
-      const topic = image.topics.get(topicId)
-      const placed = topic?.partitions[partition]
-      if (placed && placed.removingReplicas.length > 0) continue
-      const missing = javaReplicas(image, brokers).filter(id => !placed?.replicas.includes(id))
-      if (!topic || !placed || missing.length === 0) this.#restorations.delete(key)
-      else if (restoration.attempts >= RESTORE_ATTEMPTS_MAX) {
-        this.#restorations.delete(key)
-        logger.warn('could not restore the replicas of a partition', { topic: topic.name, partition, brokers: missing })
-      } else if (nextMs <= nowMs && due.length < BATCH_MAX) {
-        restoration.attempts++
-        restoration.nextMs = nowMs + WAIT_MS
-        due.push({ topic: topic.name, partition, replicas: [...placed.replicas, ...missing] })
-      }
-    }
     return due
   }
 
   async #reassign(targets: readonly ReplicaTarget[]): Promise<void> {
-    if (targets.length === 0) return
     const { controller, logger } = this.#options
     for (const { topic, partition, errorCode, errorMessage } of await replaceReassignments(controller, targets))
       if (errorCode !== ErrorCode.NONE)
