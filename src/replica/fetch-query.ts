@@ -2,6 +2,7 @@
 import type { Uuid } from '../core/uuid.ts'
 import type { Partition } from './partition.ts'
 import type { Replica } from './replica.ts'
+import type { FollowerSegments } from './replica-peers.ts'
 import type { ResponseMemory } from './response-memory.ts'
 
 export interface FetchTarget {
@@ -45,6 +46,8 @@ export interface PartitionSource {
    * Replaces `lookup` for a follower. Also throws PartitionUnavailable if a response could destroy committed records.
    */
   lookupForFollower?(target: FetchTarget, query: FetchQuery): Partition
+  /** If absent, followers have this node's `segment.bytes`. */
+  readonly followerSegments?: FollowerSegments | undefined
   /** Reports a log that cannot be read or written. */
   storageFailed(replica: Replica, error: unknown): void
 }

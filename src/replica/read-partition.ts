@@ -71,7 +71,7 @@ export function readPartition(
     const snapshot = snapshotOf(partition, target, { query: limits.query, led })
     if (diverging) return { result: { ...responseOf(snapshot, limits.query), divergingEpoch: diverging }, snapshot }
     if (target.fetchOffset >= snapshot.bound) return { result: responseOf(snapshot, limits.query), snapshot }
-    return read(snapshot, target, limits).then(
+    return read(snapshot, target, { ...limits, segments: source.followerSegments }).then(
       result => ({ result, snapshot }),
       error => failed(source, partition, error),
     )
@@ -88,18 +88,35 @@ function failed(source: PartitionSource, partition: Replica | undefined, error: 
   return refused(errorCode)
 }
 
-async function read(snapshot: ReadSnapshot, target: FetchTarget, limits: ReadLimits): Promise<FetchedPartition> {
+async function read(
+  snapshot: ReadSnapshot,
+  target: FetchTarget,
+  limits: ReadLimits & { readonly segments: PartitionSource['followerSegments'] },
+): Promise<FetchedPartition> {
   const { partition, bound } = snapshot
   const { fetchOffset } = target
   const response = responseOf(snapshot, limits.query)
   if (limits.bytesMax <= 0 && !limits.atLeastOneBatch) return response
   const withAborted = response.abortedTransactions !== null
-  const found = await readWithin(partition, limits, { offset: fetchOffset, maxOffset: bound, withAborted })
+  const { query, segments } = limits
+  const segmentBytes = ofFollower(query)
+    ? (segments?.bytesMax(partition.topic, query.replicaId) ?? partition.settings.segmentBytes)
+    : Number.MAX_SAFE_INTEGER
+  const within = { ...limits, bytesMax: Math.min(limits.bytesMax, segmentBytes) }
+  const found = await readWithin(partition, within, { offset: fetchOffset, maxOffset: bound, withAborted })
   if (!found) return response
   // The log start may have moved since.
   if (found.kind === 'offset-out-of-range') throw outOfRange(partition, fetchOffset)
   const { records, aborted = [] } = found
   if (!ofFollower(limits.query)) return { ...response, records, abortedTransactions: withAborted ? aborted : null }
+  if (records.length > segmentBytes) {
+    segments?.onTooLarge(partition.topic, records.length, query.replicaId)
+    // The follower logs this error, and retries.
+    throw new PartitionUnavailable(
+      ErrorCode.RECORD_LIST_TOO_LARGE,
+      `${partition.name}: a batch of ${records.length} bytes does not fit into segments of ${segmentBytes}`,
+    )
+  }
   return { ...response, records: responseForFollower(partition, records, { fetchOffset }) }
 }
 
@@ -109,9 +126,7 @@ async function readWithin(
   { query, bytesMax, atLeastOneBatch }: ReadLimits,
   range: { readonly offset: number; readonly maxOffset: number; readonly withAborted: boolean },
 ) {
-  // A Kafka follower that gets more than `segment.bytes` at once stops replicating the partition.
-  const segmentBytes = ofFollower(query) ? partition.settings.segmentBytes : Number.MAX_SAFE_INTEGER
-  const maxBytes = Math.max(0, Math.min(bytesMax, segmentBytes))
+  const maxBytes = Math.max(0, bytesMax)
   const settle = await query.memory?.reserve(Math.min(maxBytes, partition.log.sizeBytes))
   if (query.memory && !settle) return undefined
   let readBytes = 0

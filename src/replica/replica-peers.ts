@@ -13,6 +13,15 @@ export interface ReplicaPeers {
   readonly brokerEpoch: () => number
   /** Gives up every leadership and ISR membership of this node. Healthy replicas rejoin by fetching. */
   readonly resign: () => void
+  readonly segments?: FollowerSegments
+}
+
+/** A Kafka follower that gets more than its `segment.bytes` at once stops replicating the partition. */
+export interface FollowerSegments {
+  /** The largest response that the follower is known to accept. */
+  bytesMax(topic: string, follower: number): number
+  /** Called for each fetch that a batch above that limit holds up. */
+  onTooLarge(topic: string, batchBytes: number, follower: number): void
 }
 
 export interface ReplicationSettings {

@@ -32,7 +32,7 @@ import { ledElsewhere, PartitionUnavailable, removedReplica } from './partition-
 import { PeerReplication } from './peer-replication.ts'
 import { Reopening } from './reopening.ts'
 import type { Replica, ReplicaOptions } from './replica.ts'
-import type { ReplicaPeers } from './replica-peers.ts'
+import type { FollowerSegments, ReplicaPeers } from './replica-peers.ts'
 import type { ReplicaSetOptions } from './replica-set-options.ts'
 import { SettingsOfTopics } from './settings-of-topics.ts'
 
@@ -50,6 +50,7 @@ const PRODUCER_EXPIRY_CHECK_MS = 600_000
 export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendContext {
   readonly name = 'replica'
   readonly clock: Clock
+  readonly followerSegments: FollowerSegments | undefined
   readonly #options: ReplicaSetOptions
   readonly #logger: Logger
   readonly #hosted = new HostedReplicas()
@@ -66,6 +67,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   constructor(options: ReplicaSetOptions) {
     this.#options = options
     this.clock = options.clock
+    this.followerSegments = options.peers?.segments
     this.#logger = options.logger.child({ component: 'replica' })
     this.#settings = new SettingsOfTopics(options)
     this.#reopening = new Reopening(options)

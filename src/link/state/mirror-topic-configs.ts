@@ -2,6 +2,7 @@
  * Reads and sets the intended topic configs of mirrors. The fence may override some configs while mirroring, and the
  * mirror's record then keeps their intended values.
  */
+import { isRaisedSegmentBytes } from '../../core/raised-segment-bytes.ts'
 import { keepsLess, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
@@ -111,6 +112,9 @@ export class MirrorTopicConfigs {
     for (const [key, value] of wanted) {
       const here = this.of(topicId, key)
       if (!here) continue
+      // The brokers could not replicate a batch of the mirror with the source's value.
+      const bytes = key === 'segment.bytes' ? Number(here.value) : 0
+      if (bytes > Number(value) && isRaisedSegmentBytes(bytes)) continue
       if (!this.#destination.needsOverride(key, value)) {
         if (here.overridden) changes.set(key, null)
       } else if (!here.overridden || here.value !== value) changes.set(key, value)

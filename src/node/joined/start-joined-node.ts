@@ -3,6 +3,7 @@
  * membership around them.
  */
 
+import { BrokerClient } from '../../client/broker-client.ts'
 import { DirectoryAssignments } from '../../controller/joined/directory-assignments.ts'
 import { rivalWatch } from '../../controller/joined/rival-watch.ts'
 import { unregisterNode } from '../../controller/joined/unregister-node.ts'
@@ -12,6 +13,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { ProduceForwarding } from '../../core/produce-forwarding.ts'
 import { systemRandom } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { BrokerSegments } from '../../destination/joined/broker-segments.ts'
 import { fenceConfigs, isLedBehindFence } from '../../destination/joined/fence-values.ts'
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
@@ -20,6 +22,7 @@ import { nodeFileSystem } from '../../log/node-file-system.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
+import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { ProducerIds } from '../../replica/producer-ids.ts'
 import { NodeForwarding } from '../calls/node-forwarding.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
@@ -142,7 +145,14 @@ async function openReplicas({ settings, environment, startup }: Start, cluster: 
   startup.onStop('connections to other brokers', () => connections.close())
   const brokerEpoch = () => membership.brokerEpoch
   const resign = () => membership.resign()
-  const peers = { connections, alterPartition: controller.alterPartition.bind(controller), brokerEpoch, resign }
+  const brokerFile = (): ReadonlyMap<string, string> => {
+    const defaults = cluster.brokerConfigs.defaults(ConfigResourceType.TOPIC)
+    return 'file' in defaults ? defaults.file : file
+  }
+  const client = new BrokerClient(connections)
+  const segments = new BrokerSegments({ controller, client, brokerFile, clock, logger })
+  const alterPartition = controller.alterPartition.bind(controller)
+  const peers = { connections, alterPartition, brokerEpoch, resign, segments }
   const replicas = makeReplicas({ settings, store, disk, peers, clock, logger }, startup)
   await inCallingThread(fs, async () => {
     await setAsideStrayLogs(store, controller.image, { hostedBy: nodeId, logger })

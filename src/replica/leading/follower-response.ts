@@ -6,8 +6,6 @@ import assert from 'node:assert/strict'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import { PartitionUnavailable } from '../partition-unavailable.ts'
 import type { Replica } from '../replica.ts'
 
 /** The largest relative offset in a segment's index. */
@@ -15,20 +13,14 @@ const OFFSETS_SPAN_MAX = 0x7fff_ffff
 
 /**
  * Returns the part of `records` that the follower may get now. Asserts that the batches are whole, ascend from the
- * fetch offset, have no future leader epoch and fit the offset range of one segment. Throws PartitionUnavailable with
- * RECORD_LIST_TOO_LARGE for a batch above `segment.bytes`, which the follower logs and retries until that is raised.
+ * fetch offset, have no future leader epoch and fit the offset range of one segment.
  */
 export function responseForFollower(
   partition: Replica,
   records: Buffer,
   from: { readonly fetchOffset: number },
 ): Buffer {
-  const { name, leaderEpoch, settings } = partition
-  if (records.length > settings.segmentBytes)
-    throw new PartitionUnavailable(
-      ErrorCode.RECORD_LIST_TOO_LARGE,
-      `${name}: a batch of ${records.length} bytes does not fit into segments of ${settings.segmentBytes}`,
-    )
+  const { name, leaderEpoch } = partition
   const cursor = new BatchCursor()
   let next = from.fetchOffset
   let first: number | undefined

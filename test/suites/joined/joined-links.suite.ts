@@ -2,14 +2,22 @@
  * Links into a complete Apache Kafka 4.3.1 that Lockstep nodes have joined: mirrors on every Java replica, groups, and
  * what two nodes do for each other.
  */
-import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, fail, match, ok, strictEqual } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { topicByName } from '../../../src/metadata/metadata-image.ts'
+import {
+  alterNodeConfigs,
+  followUpKey,
+  followUpValue,
+  nodeConfigs,
+} from '../../../src/metadata/placement/node-configs.ts'
 import { alertRules, metricsIn } from '../../support/alerts/alert-rules.ts'
 import { eventually } from '../../support/eventually.ts'
+import { JoinedClient } from '../../support/joined-client.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { topicConfigAt } from '../../support/scenarios/broker-view.ts'
@@ -116,6 +124,30 @@ test('a mirror with a retention of its own is shortened by it on every replica, 
   strictEqual((await there.describe('readings')).partitions[0]?.logStart, 0)
 })
 
+test("a batch above the mirror's segment.bytes reaches every replica, also if the link syncs that config", {
+  skip,
+}, async () => {
+  const { there, cluster } = fixture
+  const { bootstrap, clusterId } = fixture.source
+  const include =
+    'segment.bytes,retention.ms,retention.bytes,delete.retention.ms,min.compaction.lag.ms,max.compaction.lag.ms'
+  const configs = { 'topic.config.sync.ms': '1000', 'topic.config.sync.include': include }
+  const syncing = await MirrorLink.create(first, 'segments', { bootstrap, clusterId, configs })
+  for (const topic of ['scans', 'synced-scans']) {
+    await there.createTopic(topic, { configs: { 'max.message.bytes': '5000000' } })
+    for (const valueBytes of [10, 1_500_000, 10, 3_000_000, 10])
+      await there.produce(topic, { properties: { 'max.request.size': '5000000' }, generate: { count: 1, valueBytes } })
+  }
+  await there.alterConfigs('synced-scans', { 'segment.bytes': '1048576' })
+  await eventually(async () => strictEqual(await topicConfigAt(bootstrap, 'synced-scans', 'segment.bytes'), '1048576'))
+  await link.mirror('scans', { 'segment.bytes': '1048576' })
+  await syncing.mirror('synced-scans')
+  for (const topic of ['scans', 'synced-scans']) {
+    await assertOnEveryReplica(topic, 1)
+    strictEqual(await topicConfigAt(cluster.node(1).address, topic, 'segment.bytes'), '4194305')
+  }
+})
+
 test('any node takes requests, each mirrors what it leads, and the other goes on where the coordinator was killed', {
   skip,
 }, async () => {
@@ -137,4 +169,33 @@ test('any node takes requests, each mirrors what it leads, and the other goes on
   })
   await assertOnEveryReplica('payments', 4)
   await assertOnEveryReplica('orders', 2)
+})
+
+// The moment between two controller requests is too short for a kill, so a tool sends the dead node's first requests.
+test('the other node completes the eviction and the truncation that a dead node has begun', { skip }, async t => {
+  const { there, here, cluster } = fixture
+  const { clusterId, controllerAddresses: controller } = cluster
+  const tool = await JoinedClient.start({
+    controller,
+    clusterId,
+    nodeId: 7000,
+    directory: String(folder),
+  })
+  t.after(() => tool.close())
+  await here.createTopic('evicted', { replicationFactor: 1 })
+  const idOf = (name: string) => eventually(() => topicByName(tool.observer.image, name)?.id ?? fail(name))
+  const followUps = [
+    { topicId: await idOf('evicted'), partition: 0, replicas: [1, 2] },
+    { topicId: await idOf('payments'), partition: 0, briefLeader: 2 },
+  ]
+  const reordered = { topic: 'payments', partition: 0, replicas: [2, 1001, 1002, 1] }
+  await tool.controller.cluster.alterPartitionReassignments([reordered])
+  await tool.controller.cluster.electLeaders('preferred', [reordered])
+  await eventually(async () => strictEqual((await here.describe('payments')).partitions[0]?.leader, 2))
+  const values = followUps.map(each => [followUpKey(each), followUpValue(each)] as const)
+  strictEqual(await alterNodeConfigs(tool.controller, 1001, values), undefined)
+  await eventually(async () => deepStrictEqual((await here.describe('evicted')).partitions[0]?.isr.toSorted(), [1, 2]))
+  await there.produce('payments', { partition: 0, generate: { count: 10 } })
+  await assertOnEveryReplica('payments', 4)
+  await eventually(() => deepStrictEqual(nodeConfigs(tool.observer.image, 1001), []))
 })

@@ -103,3 +103,28 @@ test('a value of the fence that the cluster refuses is reported until it is set,
   equal(fixture.cluster.topicNamed('orders')?.configs.get('max.message.bytes'), '5001')
   await fixture.engine.stop()
 })
+
+test('a segment.bytes that a node has raised for a large batch is not lowered, but any other value is', async () => {
+  const fixture = new EngineFixture()
+  fixture.cluster.defaultConfigs.set('segment.bytes', '1073741824')
+  await fixture.start()
+  const source = fixture.source.addTopic('orders', 1)
+  source.configs.set('segment.bytes', { value: '1048576', overridden: true })
+  const include =
+    'segment.bytes,retention.ms,retention.bytes,delete.retention.ms,min.compaction.lag.ms,max.compaction.lag.ms'
+  const request = linkRequest('west', { 'topic.config.sync.include': include })
+  await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
+  await fixture.engine.createMirror('west', mirrorRequest('orders'))
+  const afterSync = async (bytes: number) => {
+    const topic = fixture.cluster.topicNamed('orders')
+    if (topic) topic.configs = new Map([['segment.bytes', String(bytes)]])
+    await fixture.clock.advance(5000)
+    await fixture.settle()
+    return Number(fixture.cluster.topicNamed('orders')?.configs.get('segment.bytes'))
+  }
+  equal(await afterSync(4194304), 1048576)
+  equal(await afterSync(4194305), 4194305)
+  source.configs.set('segment.bytes', { value: '8388608', overridden: true })
+  equal(await afterSync(4194305), 8388608)
+  await fixture.engine.stop()
+})
