@@ -62,5 +62,6 @@ test('a mistake in an edited file is named', () => {
   deepEqual(parseRecordedOffsets(text), RECORDED)
   throws(() => parseRecordedOffsets(text.replace(':5', ':"5"')), /\/offsets\/0\/source_offset must be integer/)
   throws(() => parseRecordedOffsets(text.replace('orders', 'other')), /"orders", which "topics" does not list/)
+  throws(() => parseRecordedOffsets('{\n"topics": [],\n}'), /line 3, column 1 .*remove the comma/)
   throws(() => parseRecordedOffsets('{}'), /the JSON must have required properties topics, offsets/)
 })

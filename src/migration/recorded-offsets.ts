@@ -6,6 +6,7 @@ import { mapBounded } from '../core/bounded-work.ts'
 import { messageOf } from '../core/errors.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
 import type { HostCluster, HostTopic } from '../kill-switch/host-cluster.ts'
+import { parsedJson } from '../link/config/filter-json.ts'
 import { isNeverMirrored } from '../link/config/topic-rules.ts'
 import { isControl } from '../protocol/batches/batch-header.ts'
 import { batchesIn } from '../protocol/batches/batch-iteration.ts'
@@ -44,7 +45,7 @@ type RecordedOffset = RecordedOffsets['offsets'][number]
 
 /** Throws an error that names the first mistake. The operator may have edited the file. */
 export function parseRecordedOffsets(text: string): RecordedOffsets {
-  const recorded: unknown = JSON.parse(text)
+  const recorded = parsedJson(text)
   if (!Value.Check(RecordedOffsets, recorded)) {
     const [first] = Value.Errors(RecordedOffsets, recorded)
     throw new Error(`${first?.instancePath || 'the JSON'} ${first?.message}`)
