@@ -1,7 +1,9 @@
 /** What properties of the connection do, and what probes and surveys of a source find. */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { type TestContext, test } from 'node:test'
 import { ConnectTimeouts } from '../client/pool/connect-timeouts.ts'
+import { sleep } from '../core/clock.ts'
 import { SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { FakeSink } from './fakes/fake-sink.ts'
@@ -158,4 +160,44 @@ test('a survey without any answer says so of each server', async t => {
     ['tcp', 'tcp'],
   )
   assert.equal(none.clusterId, undefined)
+})
+
+/** The address of a server that accepts connections and never responds. */
+async function frozenServer(t: TestContext): Promise<string> {
+  const sockets: Socket[] = []
+  const server = createServer(socket => sockets.push(socket.on('error', () => {})))
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  t.after(() => {
+    for (const socket of sockets) socket.destroy()
+    server.close()
+  })
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+test('a frozen source ends a wait after 10 s, and a survey after 13 s', async t => {
+  const { open, until } = await startBench(t)
+  const source = open({ bootstrapServers: [await frozenServer(t)] })
+  const waiting = source.whileResponding(() => source.describeCluster())
+  const surveyed = source.survey()
+  await assert.rejects(during(until, waiting), failure('timeout', /the source has not responded for 10 s/))
+  assert.match(String((await during(until, surveyed)).bootstrap[0]?.error), /the source has not responded for 13 s/)
+})
+
+test('long work goes on while any bootstrap server responds, or while responses arrive', async t => {
+  const { kafka, open, until, clock } = await startBench(t)
+  const frozen = await frozenServer(t)
+  const source = open({ bootstrapServers: [frozen, `127.0.0.1:${kafka.brokers.get(1)?.server.port}`] })
+  const idle = source.whileResponding(() => sleep(clock, 25_000).then(() => 'done'))
+  assert.equal(await during(until, idle), 'done')
+
+  // A broker at max.connections serves only the connections that it has.
+  const bootstrapServers = [`127.0.0.1:${kafka.brokers.get(1)?.server.port}`]
+  const busy = open({ bootstrapServers })
+  kafka.addTopic('orders', [1])
+  const sink = new FakeSink()
+  busy.fetcher.start('orders', 0, sink)
+  await until(() => sink.calls > 0)
+  bootstrapServers[0] = frozen
+  const fetching = busy.whileResponding(() => sleep(clock, 15_000).then(() => 'done'))
+  assert.equal(await during(until, fetching), 'done')
 })

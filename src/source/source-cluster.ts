@@ -12,6 +12,7 @@ import { ByteBudget } from '../core/byte-budget.ts'
 import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
+import { SilenceWatch } from '../core/silence-watch.ts'
 import type {
   ClusterAcls,
   DescribedTransactions,
@@ -41,7 +42,7 @@ import { KafkaSourceProducer } from './produce/source-producer.ts'
 import { nextScanBytes, SCAN_BYTES_MAX, SCAN_BYTES_MIN, SCAN_PROBE_BYTES } from './scan-size.ts'
 import { sourceApis } from './source-apis.ts'
 import { SourceGroups } from './source-groups.ts'
-import { probe, surveySource } from './source-survey.ts'
+import { connectToAny, probe, surveySource } from './source-survey.ts'
 import { SourceTransactions } from './source-transactions.ts'
 import { describeCluster, SourceConfigs } from './topic-requests.ts'
 
@@ -88,13 +89,19 @@ class KafkaSourceCluster implements SourceCluster {
   readonly #fetcher: KafkaSourceFetcher
   readonly #bounded: ApiTimeout
   readonly #throttle: FetchThrottle
+  readonly #silence: SilenceWatch
   readonly #clock: Clock
   #scanBytes = SCAN_BYTES_MIN
 
   constructor(settings: SourceConnectionSettings, options: ClusterOptions) {
     const { nodeBudget, ...given } = options
     const { clock, random, logger } = options
-    const client = new KafkaClient({ ...given, settings, apis: sourceApis })
+    this.#silence = new SilenceWatch({ clock, probe: signal => connectToAny(pool, settings.bootstrapServers, signal) })
+    const observe = (request: ObservedRequest): void => {
+      this.#silence.responded()
+      options.observe?.(request)
+    }
+    const client = new KafkaClient({ ...given, settings, observe, apis: sourceApis })
     const { pool, leaders, connections } = client
     const openDirectory = (listener: DirectoryListener) => client.openMetadataCache(listener)
     const acquire = budgetOf(settings, nodeBudget)
@@ -127,7 +134,7 @@ class KafkaSourceCluster implements SourceCluster {
   }
 
   survey(signal?: AbortSignal): Promise<SourceSurvey> {
-    return surveySource(this.#pool, this.#settings.bootstrapServers, signal)
+    return surveySource(this.#pool, { ...this.#settings, clock: this.#clock }, signal)
   }
 
   async describeTopics(names: readonly string[] | 'all', signal?: AbortSignal): Promise<SourceTopic[]> {
@@ -211,6 +218,10 @@ class KafkaSourceCluster implements SourceCluster {
   async describeAcls(signal?: AbortSignal): Promise<ClusterAcls> {
     const acls = await this.#client.describeAcls(signal)
     return acls ? { kind: 'acls', acls } : { kind: 'security-disabled' }
+  }
+
+  whileResponding<T>(work: () => Promise<T>): Promise<T> {
+    return this.#silence.run(work)
   }
 
   async close(): Promise<void> {

@@ -5,7 +5,9 @@ import { describeAllTopics } from '../client/kafka-client.ts'
 import { fetchMetadata } from '../client/metadata-request.ts'
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
+import type { Clock } from '../core/clock.ts'
 import {
+  type SourceConnectionSettings,
   SourceError,
   type SourceProbe,
   type SourceSurvey,
@@ -24,6 +26,11 @@ const BROKERS_TRIED = 20
 const TOPIC_SAMPLE_SIZE = 100
 /** The number of topics whose configs a survey reads. */
 const CONFIG_SAMPLE_SIZE = 100
+/**
+ * The least time for the first response of a bootstrap server. It outlasts the connect timeout with its jitter, and the
+ * retries of an OAuth token request, whose errors are more specific.
+ */
+const SERVER_MS_MIN = 13_000
 const SEND_BUFFER = 'socket.send.buffer.bytes'
 
 /** Rejects with SourceError if no bootstrap server responds, no broker is reachable, or no topic may be described. */
@@ -55,14 +62,30 @@ async function proveAccess(pool: BrokerPool, names: readonly string[], signal?: 
   throw new SourceError('authorization', `the link is not authorized to describe any of its source topics (${which})`)
 }
 
+/** Tries all servers at once, so that a frozen one does not hide the others. A closed pool is no fault of theirs. */
+export async function connectToAny(pool: BrokerPool, servers: readonly string[], signal: AbortSignal): Promise<void> {
+  if (pool.signal.aborted) return
+  await Promise.any(servers.map(async server => (await pool.connectToServer(server, signal)).close()))
+}
+
+interface SurveyOptions extends Pick<SourceConnectionSettings, 'bootstrapServers' | 'connectTimeoutMs'> {
+  readonly clock: Clock
+}
+
 /** Rejects only if the signal is aborted. */
 export async function surveySource(
   pool: BrokerPool,
-  bootstrapServers: readonly string[],
+  { bootstrapServers, connectTimeoutMs, clock }: SurveyOptions,
   signal?: AbortSignal,
 ): Promise<SourceSurvey> {
   const nothing = { clusterId: undefined, missingApis: [], brokers: [], topics: undefined }
-  const servers = await Promise.all(bootstrapServers.map(server => tryServer(pool, server, signal)))
+  const timeoutMs = Math.max(SERVER_MS_MIN, connectTimeoutMs * 1.3)
+  const late = new AbortController()
+  const reason = new SourceError('timeout', `the source has not responded for ${Math.round(timeoutMs / 1000)} s`)
+  const timer = clock.after(timeoutMs, () => late.abort(reason))
+  const stop = signal ? AbortSignal.any([signal, late.signal]) : late.signal
+  const servers = await Promise.all(bootstrapServers.map(server => tryServer(pool, server, stop)))
+  timer.cancel()
   const bootstrap = servers.map(({ address, error }) => ({ address, error }))
   const responded = servers.find(({ error }) => error === undefined)
   if (!responded) return { ...nothing, bootstrap }

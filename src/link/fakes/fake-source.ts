@@ -2,6 +2,7 @@
 
 import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import { SilenceWatch } from '../../core/silence-watch.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { committedBatches } from '../../protocol/batches/committed-batches.ts'
@@ -45,6 +46,16 @@ interface Fetching {
   heldUntilMs: number
 }
 
+const REQUESTS = [
+  'describeCluster',
+  'describeTopics',
+  'describeTopicConfigs',
+  'describeAcls',
+  'listOffsets',
+  'listGroups',
+  'openTransactions',
+] as const
+
 export class FakeSource implements SourceClusterFactory {
   clusterId: string
   readonly topics = new Map<string, FakeSourceTopic>()
@@ -82,6 +93,8 @@ export class FakeSource implements SourceClusterFactory {
   readonly unwritable = new Set<string>()
   /** Responds to forwarded batches. */
   produce: SourceProducer['send'] = async () => ({ kind: 'unsent', message: 'The fake source takes no records.' })
+  /** While set, the `REQUESTS` wait for it, and the source shows no sign of life. */
+  frozen: Promise<void> | undefined
   /** Set: questions about offsets are not answered before. */
   silence: Promise<void> | undefined
   /** Set: questions about topic configs are not answered before. */
@@ -162,7 +175,9 @@ export class FakeSource implements SourceClusterFactory {
     this.opened.push(settings)
     this.openConnections++
     const started = new Set<string>()
-    return {
+    const watch = new SilenceWatch({ clock: this.#clock, probe: async () => await this.frozen })
+    const cluster: SourceCluster = {
+      whileResponding: work => watch.run(work),
       describeCluster: async () => {
         this.#beforeRequest()
         return { clusterId: this.clusterId, brokers: [] }
@@ -230,6 +245,15 @@ export class FakeSource implements SourceClusterFactory {
         this.openConnections--
       },
     }
+    return { ...cluster, ...this.#freezable(cluster) }
+  }
+
+  #freezable(cluster: SourceCluster): Partial<SourceCluster> {
+    const delayed = REQUESTS.map(name => {
+      const send = cluster[name] as (...given: unknown[]) => Promise<unknown>
+      return [name, (...given: unknown[]) => (this.frozen ? this.frozen.then(() => send(...given)) : send(...given))]
+    })
+    return Object.fromEntries(delayed)
   }
 
   #fetcherOf(started: Set<string>): SourceFetcher {

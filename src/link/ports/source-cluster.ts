@@ -102,6 +102,11 @@ export interface SourceCluster extends SourceGroups {
   openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions>
   transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters>
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>
+  /**
+   * Runs reads that an operator waits for. Rejects once the source has sent no response at all for 10 s, and leaves
+   * `work` running. A slow source is not cut off.
+   */
+  whileResponding<T>(work: () => Promise<T>): Promise<T>
   readonly fetcher: SourceFetcher
   readonly admin: SourceAdmin
   /** Absent if the source cannot be written to. */

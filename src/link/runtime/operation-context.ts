@@ -1,6 +1,6 @@
 /** The context that the engine gives to operations, and the lookups that most of them start with. */
 import { linkError } from '../api/errors.ts'
-import { NotLinkCoordinator, SourceError } from '../ports/index.ts'
+import { NotLinkCoordinator, type SourceCluster, SourceError } from '../ports/index.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { MirrorId } from '../state/mirror-changes.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
@@ -61,15 +61,14 @@ export function requireRunning(context: Pick<OperationContext, 'desired' | 'runt
   throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'the link has not been started on this node yet' })
 }
 
-/** Runs a query against the source, and maps a SourceError to SOURCE_NOT_AVAILABLE. */
-export async function querySource<T>(link: string, query: () => Promise<T>): Promise<T> {
-  try {
-    return await query()
-  } catch (error) {
-    if (!(error instanceof SourceError)) throw error
-    const detail = { link, error: linkErrorOf(error.failure), reason: error.message }
-    throw linkError('SOURCE_NOT_AVAILABLE', detail, error)
-  }
+/** Runs reads against the source for as long as it responds, and maps a SourceError to SOURCE_NOT_AVAILABLE. */
+export const querySource = <T>(link: string, source: SourceCluster, query: () => Promise<T>): Promise<T> =>
+  source.whileResponding(query).catch(error => Promise.reject(asUnavailable(link, error)))
+
+/** Returns other errors than SourceError unchanged. */
+export function asUnavailable(link: string, error: unknown): unknown {
+  if (!(error instanceof SourceError)) return error
+  return linkError('SOURCE_NOT_AVAILABLE', { link, error: linkErrorOf(error.failure), reason: error.message }, error)
 }
 
 /** Runs an operation that writes the link state. A refused write becomes COORDINATOR_NOT_AVAILABLE, with its cause. */

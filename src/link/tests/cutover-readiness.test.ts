@@ -6,6 +6,7 @@ import type { MirrorAction } from '../../core/mirror-actions.ts'
 import type { CutoverRequest } from '../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { CrashingProcess } from '../fakes/crashing-process.ts'
+import { makeDistant } from '../fakes/distant-source.ts'
 import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
@@ -486,4 +487,68 @@ test('the lag check does not pass while the source is frozen', async () => {
   equal((await report(fixture)).of('lag'), '')
   fixture.source.silence = new Promise(() => {})
   match((await report(fixture)).of('lag'), /^(FAILED|WARNING) /)
+})
+
+const SILENT = /the source has not responded for 10 s/
+
+/** Freezes the source while `work` runs, which must end within 15 s of the manual clock. */
+async function whileFrozen<T>(fixture: EngineFixture, work: () => Promise<T>): Promise<T> {
+  const thaw = Promise.withResolvers<void>()
+  fixture.source.frozen = thaw.promise
+  const startMs = fixture.clock.monotonicMs()
+  try {
+    return await during(fixture, work())
+  } finally {
+    const waitedMs = fixture.clock.monotonicMs() - startMs
+    fixture.source.frozen = undefined
+    thaw.resolve()
+    ok(waitedMs >= 10_000 && waitedMs <= 15_000, `${waitedMs} ms`)
+  }
+}
+
+test('the report of a frozen source fails within 15 s, names it, and passes no check that needs it', async () => {
+  for (const chosen of [selection, { names: ['orders'] }]) {
+    const fixture = await mirroring({ ...syncing, [FORWARDING_KEY]: 'true' })
+    const request = { selection: chosen, blockWrites: true }
+    const { ready, checks } = await whileFrozen(fixture, () => fixture.engine.cutovers.check('west', request))
+    equal(ready, false)
+    const others = checks.filter(({ findings }) => !SILENT.test(findings[0]?.message ?? ''))
+    // A selection by name cannot leave a topic out.
+    deepEqual(
+      others.map(({ name }) => name),
+      'names' in chosen ? ['topics'] : [],
+    )
+    equal(SILENT.test((await report(fixture)).of('mirrors', 'lag')), false)
+    await fixture.engine.stop()
+  }
+})
+
+test('a promote, its dry run and a new mirror are refused within 15 s if the source is frozen', async () => {
+  for (const validateOnly of [true, false]) {
+    const fixture = await mirroring()
+    const { engine, source } = fixture
+    const [row] = await whileFrozen(fixture, () => engine.alterMirrors('west', 'promote', { selection, validateOnly }))
+    match(String(row?.errorMessage), SILENT)
+    source.addTopic('payments', 1)
+    await run(fixture, 2)
+    await rejects(
+      whileFrozen(fixture, () => engine.createMirror('west', mirrorRequest('payments'), { validateOnly })),
+      SILENT,
+    )
+    await run(fixture, 2)
+    deepEqual([status(fixture), fixture.cluster.topicNamed('payments')], ['ACTIVE', undefined])
+    await engine.stop()
+  }
+})
+
+test('a source whose every request takes longer than the limit on silence is not cut off', async () => {
+  const fixture = await mirroring()
+  const line = { roundTripMs: 0 }
+  makeDistant(fixture.source, fixture.clock, line)
+  await fixture.start()
+  await fixture.mirrorAll()
+  line.roundTripMs = 11_000
+  const request = { selection, validateOnly: true }
+  const [row] = await during(fixture, fixture.engine.alterMirrors('west', 'promote', request))
+  deepEqual([row?.errorMessage, row?.warnings?.filter(text => /could not be listed/.test(text))], [null, []])
 })

@@ -107,6 +107,10 @@ class SimulatedSourceCluster implements SourceCluster {
     return { transactionalIds: [], unnamed: 0 }
   }
 
+  whileResponding<T>(work: () => Promise<T>): Promise<T> {
+    return work()
+  }
+
   get admin(): never {
     throw new Error('the simulation runs no cutover')
   }

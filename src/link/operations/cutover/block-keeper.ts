@@ -10,8 +10,8 @@ import type { CutoverRecord, SourceBlock, UnblockRequest, UnblockResult } from '
 import { linkError } from '../../api/errors.ts'
 import { SourceError } from '../../ports/index.ts'
 import {
+  asUnavailable,
   type OperationContext,
-  querySource,
   recording,
   requireLink,
   requireRunning,
@@ -147,12 +147,10 @@ export class BlockKeeper {
   }
 
   #atSource<T>(link: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    return querySource(link, () =>
-      withDeadline(this.#context.clock, UNBLOCK_TIMEOUT_MS, work).catch(error => {
-        if (error instanceof SourceError) throw error
-        throw new SourceError('timeout', `lifting the write block: ${messageOf(error)}. Repeat the request`)
-      }),
-    )
+    return withDeadline(this.#context.clock, UNBLOCK_TIMEOUT_MS, work).catch(error => {
+      const late = new SourceError('timeout', `lifting the write block: ${messageOf(error)}. Repeat the request`)
+      throw asUnavailable(link, error instanceof SourceError ? error : late)
+    })
   }
 }
 

@@ -282,7 +282,7 @@ test('a cutover that is not ready does not begin', async () => {
   deepEqual(fixture.source.admin.acls, [])
 })
 
-test('the readiness report of a silent source ends after default.api.timeout.ms', async () => {
+test('the readiness report of a source with a silent leader ends after default.api.timeout.ms', async () => {
   const fixture = await mirroring()
   const silence = Promise.withResolvers<void>()
   fixture.source.silence = silence.promise

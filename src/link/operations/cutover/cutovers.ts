@@ -133,14 +133,15 @@ export class Cutovers implements CutoversApi {
     const { desired, topicConfigs, clock } = this.#context
     const { signal } = this.#term
     const link = requireLink(this.#context, name)
-    const unmirrored = this.#poll(link, request.selection, options)
+    const { runtime, source } = requireRunning(this.#context, link.linkId)
+    const unmirrored = source.whileResponding(() => this.#poll(link, request.selection, options))
     // The check of topics reports a failure.
     const missing = await unmirrored.catch(() => [])
     const prefix = link.configs.get('cluster.link.prefix') ?? ''
     const coming = missing.flatMap(({ kind, sourceTopic }) =>
       kind === 'due' && !options.createsMirrors ? prefix + sourceTopic : [],
     )
-    await retrySyncs(clock, this.#context.runtime(link.linkId), this.#engine.listGroupOffsets(name))
+    await source.whileResponding(() => retrySyncs(clock, runtime, this.#engine.listGroupOffsets(name))).catch(() => {})
     const running = this.#runningTopics(link, request.selection)
     const topics =
       'names' in request.selection ? request.selection.names.filter(topic => !coming.includes(topic)) : running
@@ -246,7 +247,7 @@ export class Cutovers implements CutoversApi {
     const known = new Set(this.#runningTopics(link, selection).filter(topic => desired.mirror(link.linkId, topic)))
     const unmirrored = await (createsMirrors
       ? pollTopics(this.#context, link, selection)
-      : unmirroredTopics(this.#context, link, { selection }))
+      : unmirroredTopics(this.#context, link, selection))
     const running = this.#runningTopics(link, selection)
     const isBehind = (topic: string): boolean => {
       if (!desired.mirror(link.linkId, topic)) return false
@@ -265,7 +266,7 @@ export class Cutovers implements CutoversApi {
     const selection = { pattern }
     const running = () =>
       this.#runningTopics(link, selection).flatMap(topic => this.#context.desired.mirror(link.linkId, topic) ?? [])
-    const unmirrored = unmirroredTopics(this.#context, link, { selection })
+    const unmirrored = unmirroredTopics(this.#context, link, selection)
     return await leftBehindWarnings(unmirrored.then(topics => [...running(), ...topics]))
   }
 
@@ -275,7 +276,9 @@ export class Cutovers implements CutoversApi {
     if (problem)
       throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${problem.subject}: ${problem.message}` })
     const { source, mirrors, clock, signal, forwarding } = this.#open(link, topics)
-    const atSource = request.blockWrites ? await querySource(link.name, () => source.describeAcls(signal)) : undefined
+    const atSource = request.blockWrites
+      ? await querySource(link.name, source, () => source.describeAcls(signal))
+      : undefined
     const acls = atSource?.kind === 'acls' ? atSource.acls : undefined
     return {
       state: acls || forwarding ? 'PREPARING' : 'DRAINING',

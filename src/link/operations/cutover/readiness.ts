@@ -58,13 +58,13 @@ const UNVERIFIED_LIST =
   "Grant the link's principal Describe on the topic __consumer_offsets."
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
-  // A check sends several requests. One deadline keeps an unresponsive broker from costing a timeout for each. The
-  // margin lets the first request fail with an error that names the broker.
+  // A check sends several requests. If only some brokers respond, one deadline keeps the others from costing a timeout
+  // for each. The margin lets the first request fail with an error that names the broker.
   const timeoutMs = Math.max(TIMEOUT_MS_MIN, link.configs.must('default.api.timeout.ms') + MARGIN_MS)
   const run = async (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) => {
-    const findings = await withDeadline(link.clock, timeoutMs, check).catch(error => [
-      finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`),
-    ])
+    const findings = await withDeadline(link.clock, timeoutMs, () => link.source.whileResponding(check)).catch(
+      error => [finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`)],
+    )
     findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
     return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
   }

@@ -28,7 +28,7 @@ export async function withPlannedLink<T>(
   const source = context.sources.open(connectionSettings(configs, { name, remoteClusterId }))
   const status = new SourceStatus({ source, clusterId: () => remoteClusterId, clock: context.clock })
   try {
-    remoteClusterId = (await querySource(name, () => source.describeCluster())).clusterId
+    remoteClusterId = (await querySource(name, source, () => source.describeCluster())).clusterId
     const link: LinkRecord = {
       linkId: existing?.linkId ?? ZERO_UUID,
       name,

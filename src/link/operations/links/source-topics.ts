@@ -25,9 +25,6 @@ type Context = Pick<
   'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime' | 'coordinates'
 >
 
-/** The deadline for a request to the source. It is short because a REST client is waiting. */
-const retryDeadlineMs = 10_000
-
 /** `context` throws until the link state has been replayed. */
 export function sourceTopics(context: () => Context): SourceTopicsApi {
   return {
@@ -40,7 +37,7 @@ export function sourceTopics(context: () => Context): SourceTopicsApi {
 async function listSourceTopics(context: Context, name: string): Promise<SourceTopicView[]> {
   const link = requireLink(context, name)
   const { runtime, source, status } = requireRunning(context, link.linkId)
-  const topics = await querySource(name, () => inTime(context, signal => source.describeTopics('all', signal)))
+  const topics = await querySource(name, source, () => source.describeTopics('all'))
   const found = new Map(topics.map(topic => [topic.name, topic]))
   const origins = await readOrigins(context, link, status)
   const facts = linkFacts(link, runtime.configs, runtime.health)
@@ -80,7 +77,7 @@ async function explainTopic(
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const facts = linkFacts(link, runtime.configs, runtime.health)
   const sourceTopic = 'sourceTopic' in which ? which.sourceTopic : sourceOf(context, facts, which.mirrorTopic)
-  const atSource = await checkSource(context, { source, facts }, sourceTopic)
+  const atSource = await checkSource(source, facts, sourceTopic)
   const origins: TopicOrigins = atSource.kind === 'found' ? await readOrigins(context, link, status) : notContacted
   const judged = topicFacts(factSources(context, link), facts, { name: sourceTopic, atSource, origins })
   const { mirrored, conclusion, conditions } = topicVerdict(judged)
@@ -104,34 +101,17 @@ function sourceOf({ desired }: Context, { linkId, prefix }: LinkFacts, mirrorTop
   throw linkError('MIRROR_NAME_NOT_PREFIXED', { given: mirrorTopic, expected: `${prefix}${mirrorTopic}`, prefix })
 }
 
-async function checkSource(
-  context: Context,
-  { source, facts }: { source: SourceCluster; facts: LinkFacts },
-  name: string,
-): Promise<AtSource> {
-  const { health } = facts
+async function checkSource(source: SourceCluster, { health }: LinkFacts, name: string): Promise<AtSource> {
   if (health && health.state !== 'ACTIVE')
     return { kind: 'unanswered', message: health.message ?? `the link is ${health.state}` }
   if (mayBeMirrored(name, name).reason === 'INVALID_TOPIC') return { kind: 'missing' }
   try {
-    const found = await inTime(context, signal => source.describeTopics([name], signal))
+    const found = await source.whileResponding(() => source.describeTopics([name]))
     const topic = found.find(one => one.name === name && one.partitions.length > 0)
     return topic ? { kind: 'found', topic } : { kind: 'missing' }
   } catch (error) {
     if (!(error instanceof SourceError)) throw error
     return { kind: error.failure === 'authorization' ? 'refused' : 'unanswered', message: error.message }
-  }
-}
-
-/** Rejects with SourceError 'timeout' when the source takes too long. */
-async function inTime<T>({ clock }: Context, request: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const late = new AbortController()
-  const reason = new SourceError('timeout', `the source did not respond within ${retryDeadlineMs / 1000} s`)
-  const timer = clock.after(retryDeadlineMs, () => late.abort(reason))
-  try {
-    return await request(late.signal)
-  } finally {
-    timer.cancel()
   }
 }
 

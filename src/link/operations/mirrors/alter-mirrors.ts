@@ -188,7 +188,8 @@ async function prepareFailover(
 
 /** The local topics that the peer has mirrored, according to its last read status. They may have no record here. */
 async function formerSources({ runtime, destination }: OperationContext, { linkId }: LinkRecord): Promise<string[]> {
-  const view = await runtime(linkId)?.status?.recent()
+  const { source, status } = runtime(linkId) ?? {}
+  const view = status && (await source?.whileResponding(() => status.recent()).catch(() => undefined))
   if (view?.kind !== 'read') return []
   const names = view.contents.mirrorTopicsOf(linkId)
   return names.filter(name => destination.topic(name) !== undefined)

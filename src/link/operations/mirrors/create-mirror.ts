@@ -82,7 +82,7 @@ async function pinnedLink(context: CreationContext, name: string): Promise<LinkR
   const link = requireLink(context, name)
   if (link.remoteClusterId !== undefined || link.deletingSinceMs !== undefined) return link
   const { runtime, source } = requireRunning(context, link.linkId)
-  await querySource(name, async () => await runtime.acceptClusterId((await source.describeCluster()).clusterId))
+  await querySource(name, source, async () => await runtime.acceptClusterId((await source.describeCluster()).clusterId))
   // The link reconnects, and from then on accepts only that cluster.
   await context.reconcile()
   return requireLink(context, name)

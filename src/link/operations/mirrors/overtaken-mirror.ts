@@ -29,13 +29,12 @@ export const needsConsent = ({ destination }: Context, { mirrorTopic }: MirrorRe
 
 /** By partition. Empty if the source does not respond. */
 export async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, Deleted>> {
-  const runtime = context.runtime(record.linkId)
+  const source = context.runtime(record.linkId)?.source
   const partitions = [...record.startOffsets.keys()]
-  if (!runtime?.source || record.state === 'ACTIVE') return new Map()
-  const signal = AbortSignal.timeout(runtime.configs.must('request.timeout.ms'))
+  if (!source || record.state === 'ACTIVE') return new Map()
   try {
-    const query = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
-    const earliest = await runtime.source.listOffsets(record.sourceTopic, partitions, query)
+    const query = { spec: 'earliest', isolation: 'read_uncommitted' } as const
+    const earliest = await source.whileResponding(() => source.listOffsets(record.sourceTopic, partitions, query))
     const found = await mapBounded(partitions, PARALLEL_MAX, async partition => {
       const log = await context.destination.openNodeLog(record.topicId, partition)
       const { logStartOffset, logEndOffset } = log.state()

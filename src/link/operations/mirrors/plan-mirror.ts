@@ -58,7 +58,7 @@ export async function planMirror(
   const { link, configs, source, status } = subject
   for (const key of copiedTopicConfigs(configs))
     if (request.configs.has(key)) throw linkError('TOPIC_CONFIG_SYNCED', { key, link: link.name })
-  return await querySource(link.name, async () => {
+  return await querySource(link.name, source, async () => {
     const { clusterId } = await source.describeCluster()
     if (clusterId !== link.remoteClusterId)
       throw new SourceError(
@@ -122,7 +122,7 @@ export async function previewMirror(
       source.readBatches(sourceTopic, partition, { offset, maxBytes, isolation }),
   }
   const mirror = { topic, configs, source: validateOnly ? planned : undefined }
-  return await querySource(link.name, async () => (await destination.previewMirror?.(mirror)) ?? [])
+  return await querySource(link.name, source, async () => (await destination.previewMirror?.(mirror)) ?? [])
 }
 
 async function readSourceTopic(source: SourceCluster, name: string, link: LinkRecord): Promise<SourceTopic> {

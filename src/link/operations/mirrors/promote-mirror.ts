@@ -119,7 +119,7 @@ export async function assertAllPromotable(context: Context, linkId: Uuid, topics
   // In these cases the check of each topic gives the better error.
   if (names.length < 2 || runtime.health.state === 'FAILED' || runtime.configs.must('cluster.link.paused')) return
   const link = context.desired.link(linkId)?.name ?? linkId
-  const present = new Set((await querySource(link, () => source.describeTopics(names))).map(({ name }) => name))
+  const present = new Set((await querySource(link, source, () => source.describeTopics(names))).map(({ name }) => name))
   const topic = names.find(name => !present.has(name))
   if (topic !== undefined) throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic, link })
 }
@@ -169,7 +169,7 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
     if (fillers !== undefined)
       throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${fillers}. ${ACCEPT_FILLERS}` })
   }
-  const check = await querySource(link, () => checkMirror(context, record, { source }))
+  const check = await querySource(link, source, () => checkMirror(context, record, { source }))
   // Forwarded producers need not stop, because the promote holds their requests.
   if (hasOnlyForwardedWrites(produceTraffic(context, record), RECENT_MS)) return { ...check, lastWriteAgeMs: undefined }
   const warned = (warning: string, lastWriteAgeMs?: number) => ({
@@ -178,7 +178,9 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
     writeWarning: `${warning} ${STOP_PRODUCERS}`,
   })
   try {
-    const ageMs = await runtime.activity.lastWriteAgeMs(record, check.highWatermarks, source)
+    const ageMs = await source.whileResponding(() =>
+      runtime.activity.lastWriteAgeMs(record, check.highWatermarks, source),
+    )
     if (ageMs === undefined) return { ...check, lastWriteAgeMs: undefined }
     const seconds = Math.max(1, Math.ceil(ageMs / 1000))
     return warned(`Source topic "${record.sourceTopic}" received writes in the last ${seconds} s.`, ageMs)

@@ -83,7 +83,7 @@ async function assertResumable(context: Context, id: MirrorId): Promise<MirrorRe
   await mapBounded(disturbedPartitions(record), parallel, partition => assertUndisturbed(context, record, partition))
   const link = context.desired.link(id.linkId)?.name ?? id.linkId
   const { source } = requireRunning(context, id.linkId)
-  const reason = await querySource(link, () => findBlocker(context, record, source))
+  const reason = await querySource(link, source, () => findBlocker(context, record, source))
   if (reason !== undefined) throw linkError('MIRROR_CANNOT_RESUME', { topic: id.mirrorTopic, reason })
   return record
 }

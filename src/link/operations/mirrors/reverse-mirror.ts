@@ -139,7 +139,7 @@ async function assertReversible(
   if (configError) throw refuse(`its configs cannot be synced: ${configError.message}`)
   const { blocker } = await previewRelease(destination, record)
   if (blocker !== undefined) throw refuse(blocker)
-  return await querySource(link.name, async () => {
+  return await querySource(link.name, source, async () => {
     const peer = peerOf(await status.newest(), link, destination.clusterId)
     if (peer.kind === 'problem') throw refuse(peer.message)
     if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused on the remote cluster`)

@@ -42,11 +42,11 @@ function matcherOf(selection: MirrorSelection): (mirrorTopic: string) => boolean
   return topic => pattern.matches(topic)
 }
 
-/** Sorted by name. Rejects if the source cannot be listed in time. */
+/** Sorted by name. Rejects if the source does not respond. */
 export async function unmirroredTopics(
   context: Context,
   link: LinkRecord,
-  { selection, timeoutMs = POLL_TIMEOUT_MS }: { readonly selection: MirrorSelection; readonly timeoutMs?: number },
+  selection: MirrorSelection,
 ): Promise<UnmirroredTopic[]> {
   const hasMirror = (mirrorTopic: string): boolean => ownMirror(context, link.linkId, mirrorTopic) !== undefined
   if ('names' in selection && selection.names.every(hasMirror)) return []
@@ -55,8 +55,8 @@ export async function unmirroredTopics(
   const facts = linkFacts(link, runtime.configs, runtime.health)
   const lacksMirror = ({ name, internal }: SourceTopic): boolean =>
     !internal && !isNeverMirrored(name) && isSelected(facts.prefix + name) && !hasMirror(facts.prefix + name)
-  const { topics, view } = await withDeadline(context.clock, timeoutMs, async signal => {
-    const found = (await source.describeTopics('all', signal)).filter(lacksMirror)
+  const { topics, view } = await source.whileResponding(async () => {
+    const found = (await source.describeTopics('all')).filter(lacksMirror)
     return { topics: found, view: found.length > 0 ? await status.recent() : undefined }
   })
   if (!view) return []
@@ -89,11 +89,11 @@ export async function pollTopics(
   link: LinkRecord,
   selection: MirrorSelection,
 ): Promise<UnmirroredTopic[]> {
-  const found = await unmirroredTopics(context, link, { selection })
+  const found = await unmirroredTopics(context, link, selection)
   if (!found.some(({ kind }) => kind === 'due')) return found
   const task = context.runtime(link.linkId)?.task('AutoCreateMirror')
   await withDeadline(context.clock, POLL_TIMEOUT_MS, async () => await task?.runNow())
-  return await unmirroredTopics(context, link, { selection })
+  return await unmirroredTopics(context, link, selection)
 }
 
 /** Never rejects. Resolves to the warnings for a result. */
@@ -118,7 +118,8 @@ export async function leftBehindByFailover(
   selection: MirrorSelection,
 ): Promise<string[]> {
   if (context.runtime(link.linkId)?.health.state !== 'ACTIVE') return []
-  return await leftBehindWarnings(unmirroredTopics(context, link, { selection, timeoutMs: FAILOVER_TIMEOUT_MS }))
+  const find = () => unmirroredTopics(context, link, selection)
+  return await leftBehindWarnings(withDeadline(context.clock, FAILOVER_TIMEOUT_MS, find))
 }
 
 /** Never rejects. A promote or reverse first mirrors the topics that are due. Its dry run only names them. */
@@ -130,7 +131,7 @@ export async function leftBehindByPromote(
   // The action refuses each topic with the link's error.
   if (context.runtime(link.linkId)?.health.state !== 'ACTIVE') return []
   if (!validateOnly) return await leftBehindWarnings(pollTopics(context, link, selection))
-  const found = unmirroredTopics(context, link, { selection })
+  const found = unmirroredTopics(context, link, selection)
   const warnings = await leftBehindWarnings(found.then(topics => topics.filter(({ kind }) => kind !== 'due')))
   const due = (await found.catch(() => [])).filter(({ kind }) => kind === 'due').map(({ sourceTopic }) => sourceTopic)
   return due.length === 0 ? warnings : [`These new source topics will be mirrored first: ${listed(due)}.`, ...warnings]

@@ -43,7 +43,7 @@ export async function planRestore(
   const topic = localTopic(context, link, { name, refuse })
   const { source, status, runtime } = requireRunning(context, link.linkId)
   if (runtime.configs.must('cluster.link.paused')) throw linkError('LINK_PAUSED', { link: link.name })
-  return await querySource(link.name, async () => {
+  return await querySource(link.name, source, async () => {
     const { clusterId } = context.destination
     const { comparison } = context.destination.appender
     const [sourceTopic] = await source.describeTopics([name])

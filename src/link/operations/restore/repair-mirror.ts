@@ -61,7 +61,7 @@ async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestor
   const { topicId, sourceTopic } = record
   const { comparison } = destination.appender
   const { source } = requireRunning(context, id.linkId)
-  return await querySource(desired.link(id.linkId)?.name ?? id.linkId, async () => {
+  return await querySource(desired.link(id.linkId)?.name ?? id.linkId, source, async () => {
     const [topic] = await source.describeTopics([sourceTopic])
     if (!topic || !isSameTopicId(topic.topicId, record.sourceTopicId))
       throw refusal(id, `the source topic '${sourceTopic}' was deleted or recreated`)
