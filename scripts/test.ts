@@ -2,29 +2,28 @@
  * The one test runner, called by `npm test` and `npm run check`: static checks, unit tests, then suites, with one
  * closing summary.
  */
-import { randomInt } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { run } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
 import { parseArgs } from 'node:util'
-import { commitOfBuild } from '../src/node/version.ts'
 import { missingForSuites } from '../test/support/requirements.ts'
+import { changedFiles, suitesOfChange } from '../test/support/runner/changed-suites.ts'
+import { cellsNamedIn, promisedCells } from '../test/support/runner/guarantees.ts'
+import { codeVersion, openLongRun } from '../test/support/runner/long-run.ts'
 import { runStageProcess, SUMMARY, SUMMARY_LABEL } from '../test/support/runner/stage-process.ts'
 import {
-  addedSeconds,
   allSuites,
-  chooseGroup,
+  EVERY_COMMIT,
   fileOf,
   labelOf,
   longestFirst,
   type PlannedSuite,
   QUICK_SET,
-  ROTATING,
-  rotationGroups,
   SHORT_FORMS,
-  suitesOfCi,
+  shortFormOf,
   totalSeconds,
+  VARIANTS,
   WITHOUT_KAFKA,
 } from '../test/support/runner/suite-plan.ts'
 import { hasIdleCore, runPool } from '../test/support/runner/suite-pool.ts'
@@ -46,16 +45,23 @@ const { values, positionals } = parseArgs({
     concurrency: { type: 'string' },
     all: { type: 'boolean' },
     long: { type: 'boolean' },
+    changed: { type: 'boolean' },
+    since: { type: 'string' },
+    resume: { type: 'boolean' },
     short: { type: 'boolean' },
     list: { type: 'boolean' },
     record: { type: 'string' },
   },
   allowPositionals: true,
 })
-const isQuick = !values.all && !values.long && !values.short && positionals.length === 0
-const rotates = values.all && !values.long && !values.short && positionals.length === 0
+const isQuick = !values.all && !values.long && !values.short && !values.changed && positionals.length === 0
+const isCi = values.all && !values.long && !values.short && !values.changed && positionals.length === 0
 const isChosen = (file: string) => positionals.length === 0 || positionals.some(part => file.includes(part))
-const runs = (stage: string) => (values.only ?? (values.short ? 'suites' : stage)) === stage
+/** A part of a file's path does not select the variants of its suite. */
+const isChosenSuite = ({ name }: PlannedSuite): boolean =>
+  positionals.length === 0 ||
+  (name in VARIANTS ? positionals.some(part => part.includes('+') && name.includes(part)) : isChosen(fileOf(name)))
+const runs = (stage: string) => (values.only ?? (values.short || values.changed ? 'suites' : stage)) === stage
 const concurrency = Number(values.concurrency ?? SUITE_CONCURRENCY)
 if (values.only !== undefined && !STAGES.includes(values.only))
   refuse(`--only must be one of ${STAGES.join(', ')}, not "${values.only}"`)
@@ -69,9 +75,20 @@ if (values.record !== undefined) {
   process.exit(0)
 }
 
-const groups = rotationGroups()
-const group = rotates ? chosenGroup() : undefined
-const suites = longestFirst(plannedSuites().filter(({ name }) => isChosen(fileOf(name))))
+const ofChange = isCi || values.changed ? orRefuse(() => suitesOfChange(changedFiles(values.since))) : undefined
+const longRun =
+  values.long && !values.list
+    ? orRefuse(() =>
+        openLongRun(resolve('.cache/long-run.json'), {
+          code: codeVersion(),
+          seed: process.env['LOCKSTEP_SEED'],
+          resumes: values.resume === true,
+        }),
+      )
+    : undefined
+const suites = longestFirst(
+  plannedSuites().filter(suite => isChosenSuite(suite) && !longRun?.passed.includes(suite.name)),
+)
 if (values.list) {
   console.log(listing().join('\n'))
   process.exit(0)
@@ -82,14 +99,15 @@ process.env['NODE_COMPILE_CACHE'] ??= resolve('.cache/compiled')
 
 const startedMs = performance.now()
 const totals = { tests: 0, suites: 0, passed: 0, failed: 0, cancelled: 0, skipped: 0, todo: 0 }
+const provenCells = new Set<string>()
 const reporter = new spec()
 reporter.pipe(process.stdout)
 
-if (values.long) {
-  process.env['LOCKSTEP_SEED'] ??= String(randomInt(2 ** 30))
-  diagnostic(`LOCKSTEP_SEED=${process.env['LOCKSTEP_SEED']}`)
+if (longRun) {
+  process.env['LOCKSTEP_SEED'] = longRun.seed
+  diagnostic(`LOCKSTEP_SEED=${longRun.seed}, and ${longRun.passed.length} suites have passed before`)
 }
-if (group !== undefined) diagnostic(`this run rotates in ${describeGroup(group)}`)
+for (const line of changeLines()) diagnostic(line)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
 // The unit tests use one core, and take about as long as the quick set. Other runs need both cores for their brokers.
 const isUnitBeside = isQuick && values.only === undefined && values.concurrency === undefined
@@ -105,33 +123,46 @@ if (unitBeside) {
   addCounts(counts)
 }
 
+if (isCi && values.only === undefined && process.env['LOCKSTEP_REQUIRE_ALL'] !== undefined)
+  for (const cell of promisedCells().filter(cell => !provenCells.has(cell))) {
+    totals.failed++
+    diagnostic(`no test with the tag [${cell}] has passed, although docs/guarantees.md promises that`)
+  }
 if (!isQuick) for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
 else if (values.only === undefined)
-  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about an hour')
+  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about 45 minutes')
 for (const [label, key] of Object.entries(SUMMARY)) diagnostic(`${label} ${totals[key]}`)
 diagnostic(`duration_ms ${Math.round(performance.now() - startedMs)}`)
 reporter.end()
 await new Promise(resolve => reporter.on('close', resolve).on('end', resolve))
-process.stdout.write('', () => process.exit(totals.failed + totals.cancelled > 0 || totals.tests === 0 ? 1 : 0))
+process.stdout.write('', () =>
+  process.exit(
+    totals.failed + totals.cancelled > 0 || (totals.tests === 0 && !values.resume && !values.changed) ? 1 : 0,
+  ),
+)
 
 function plannedSuites(): PlannedSuite[] {
   if (isQuick) return fullForms(QUICK_SET)
   if (values.short) return shortForms
-  if (group !== undefined) return suitesOfCi(groups[group - 1] ?? [])
-  return fullForms(values.all || positionals.length > 0 ? allSuites() : ROTATING)
+  if (isCi) return [...EVERY_COMMIT.map(shortFormOf), ...(ofChange?.chosen ?? [])]
+  return ofChange ? [...ofChange.chosen, ...ofChange.postponed] : fullForms(allSuites())
 }
 
-function chosenGroup(): number {
+function changeLines(): string[] {
+  if (!isCi || !ofChange) return []
+  const names = (some: readonly PlannedSuite[]): string => some.map(labelOf).join(', ') || 'none'
+  return [
+    `suites whose folders have changed: ${names(ofChange.chosen)}`,
+    `more of them, which \`npm test -- --changed\` runs: ${names(ofChange.postponed)}`,
+  ]
+}
+
+function orRefuse<T>(make: () => T): T {
   try {
-    return chooseGroup(commitOfBuild() ?? '', process.env['LOCKSTEP_ROTATION'])
+    return make()
   } catch (error) {
     return refuse((error as Error).message)
   }
-}
-
-function describeGroup(number: number): string {
-  const names = groups[number - 1] ?? []
-  return `LOCKSTEP_ROTATION=${number} of ${groups.length}, about ${addedSeconds(names)} s more: ${names.join(', ')}`
 }
 
 function listing(): string[] {
@@ -139,7 +170,7 @@ function listing(): string[] {
   return [
     ...labels.map(label => `${String(secondsOf(label)).padStart(4)} s  ${label}`),
     `${labels.length} suites, about ${Math.round(totalSeconds(labels) / 60)} minutes one after the other`,
-    ...(rotates ? groups.map((_, index) => `${index + 1 === group ? '*' : ' '} ${describeGroup(index + 1)}`) : []),
+    ...changeLines(),
   ]
 }
 
@@ -156,7 +187,8 @@ async function runInProcess(stage: string, patterns: readonly string[], timeout:
 
 /** The output of a suite that runs beside others is held back until the suite ends, so that it stays together. */
 async function runSuite(suite: PlannedSuite): Promise<void> {
-  const { tests, without, env } = suite.short ?? {}
+  const { tests, without } = suite.short ?? {}
+  const env = suite.short?.env ?? VARIANTS[suite.name]
   const label = labelOf(suite)
   const suiteStartedMs = performance.now()
   diagnostic(`${label} starts at ${Math.round((suiteStartedMs - startedMs) / 1000)} s`)
@@ -184,10 +216,13 @@ async function runSuite(suite: PlannedSuite): Promise<void> {
     totals.failed++
     diagnostic(`${label} ran no test that matches ${tests}. Correct SHORT_FORMS in test/support/runner/suite-plan.ts.`)
   }
+  if (hasPassed && hasMatch) longRun?.onPassed(suite.name)
   diagnostic(durationLine(label, performance.now() - suiteStartedMs, hasPassed && hasMatch))
 }
 
 function report(event: TestEvent): void {
+  if (event.type === 'test:pass' && !event.data.skip)
+    for (const cell of cellsNamedIn(event.data.name)) provenCells.add(cell)
   if (event.type === 'test:summary') {
     // Each process gives its own summary too; the one of the whole run names no file.
     if (event.data.file === undefined) addCounts(event.data.counts)

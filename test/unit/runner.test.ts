@@ -1,74 +1,87 @@
 /** The plan of the test runner, its record of times, and its pool of suites. */
 import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
+import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import {
+  CHANGED_SECONDS_MAX,
+  changedFiles,
+  suitesOfChange,
+  WATCHED_PATHS,
+  watchedPathsOf,
+} from '../support/runner/changed-suites.ts'
+import { cellsNamedIn, promisedCells } from '../support/runner/guarantees.ts'
+import { openLongRun } from '../support/runner/long-run.ts'
 import { runStageProcess } from '../support/runner/stage-process.ts'
 import {
-  addedSeconds,
   allSuites,
-  chooseGroup,
+  EVERY_COMMIT,
+  fileOf,
   labelOf,
   longestFirst,
-  QUICK_SET,
-  ROTATING,
-  ROTATION_SECONDS_MAX,
-  rotationGroups,
   SHORT_FORMS,
-  suitesOfCi,
+  shortFormOf,
   totalSeconds,
   WITHOUT_KAFKA,
 } from '../support/runner/suite-plan.ts'
 import { runPool } from '../support/runner/suite-pool.ts'
-import { durationLine, expectedSeconds, secondsIn, secondsOf } from '../support/runner/suite-seconds.ts'
+import { durationLine, secondsIn, secondsOf } from '../support/runner/suite-seconds.ts'
 
-const groups = rotationGroups()
-
-test('the plan names only suites that exist, and every rotating suite has an expected time', () => {
-  const existing = allSuites()
+test('the plan names only suites and paths that exist, and each other suite watches some', () => {
+  const named = [...EVERY_COMMIT, ...Object.keys(SHORT_FORMS), ...WITHOUT_KAFKA, ...allSuites()]
+  const isMissing = (pattern: string) => globSync(pattern).length === 0
+  deepStrictEqual(named.map(fileOf).filter(isMissing), [])
   deepStrictEqual(
-    [...QUICK_SET, ...ROTATING, ...WITHOUT_KAFKA].filter(name => !existing.includes(name)),
+    Object.values(WATCHED_PATHS)
+      .flat()
+      .map(path => `${path}*`)
+      .filter(isMissing),
     [],
   )
   deepStrictEqual(
-    ROTATING.filter(name => !(name in expectedSeconds)),
+    allSuites().filter(name => !EVERY_COMMIT.includes(name) && watchedPathsOf(name).length === 0),
     [],
   )
 })
 
-test('every rotating suite is in exactly one group, and groups keep to the time budget', () => {
-  deepStrictEqual(groups.flat().sort(), [...new Set(ROTATING)].sort())
-  for (const group of groups) ok(group.length === 1 || addedSeconds(group) <= ROTATION_SECONDS_MAX, group.join())
+test('a change selects the suites of its folders, its own suite first, within the time limit', () => {
+  const namesFor = (...files: string[]) => suitesOfChange(files).chosen.map(labelOf).sort()
+  deepStrictEqual(namesFor('docs/sync.md', 'src/tunnel/frames.test.ts'), [])
+  deepStrictEqual(namesFor('src/tunnel/frames.ts'), [
+    'sources/tunnel',
+    'sources/tunnel-firewall',
+    'sources/tunnel-joined',
+  ])
+  const { chosen, postponed } = suitesOfChange(['src/replica/replica.ts', fileOf('failover/migration-full')])
+  strictEqual(chosen[0]?.name, 'failover/migration-full')
+  ok(totalSeconds(chosen.map(labelOf)) <= CHANGED_SECONDS_MAX && postponed.length > 0)
+  throws(() => changedFiles('no-such-commit'), /--since must name a commit/)
 })
 
-test('a group adds the time of its suites, less that of their short forms', () => {
-  const secondsWith = (group: readonly string[]): number => totalSeconds(suitesOfCi(group).map(labelOf))
-  for (const group of groups) strictEqual(addedSeconds(group), secondsWith(group) - secondsWith([]))
+test('a long run resumes with its seed and its passed suites, and only on the same code', t => {
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-long-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const open = (code: string, resumes: boolean) =>
+    openLongRun(join(folder, 'run.json'), { code, seed: undefined, resumes })
+  throws(() => open('a', true), /No long run has begun/)
+  const first = open('a', false)
+  first.onPassed('sync/schemas')
+  const resumed = open('a', true)
+  deepStrictEqual([resumed.seed, resumed.passed], [first.seed, ['sync/schemas']])
+  throws(() => open('b', true), /No long run has begun on this code/)
+  deepStrictEqual(open('a', false).passed, [])
 })
 
-test('a commit always gets the same group, and commits spread over all groups', () => {
-  const commits = Array.from({ length: 100 * groups.length }, (_, index) => index.toString(16).padStart(40, '0'))
-  const choose = () => commits.map(commit => chooseGroup(commit, undefined))
-  const chosen = choose()
-  deepStrictEqual(choose(), chosen)
-  for (let number = 1; number <= groups.length; number++) ok(chosen.filter(each => each === number).length > 60)
-})
-
-test('LOCKSTEP_ROTATION selects a group, and a value that names none is refused', () => {
-  strictEqual(chooseGroup('abc', String(groups.length)), groups.length)
-  for (const text of ['0', '1.5', 'all', String(groups.length + 1)])
-    throws(() => chooseGroup('abc', text), /LOCKSTEP_ROTATION must be a group from 1 to/)
-})
-
-test('with any group, CI runs every other suite, and each short form or its full suite exactly once', () => {
-  const regular = allSuites().filter(name => !ROTATING.includes(name))
-  for (const group of groups) {
-    const short = Object.keys(SHORT_FORMS).flatMap(name => (group.includes(name) ? [] : `${name} (short)`))
-    deepStrictEqual(suitesOfCi(group).map(labelOf).sort(), [...regular, ...group, ...short].sort())
-  }
+test('the cells of a guarantee are read from its row, and from the tags of a test', () => {
+  const page = '| `one` | Text | Yes | [Mostly](#a) | No |\n| `two` | Text | n/a | [No](#b) | Not for markers |'
+  deepStrictEqual(promisedCells(page), ['one: standalone', 'one: joined', 'two: client'])
+  deepStrictEqual(cellsNamedIn('a test [one: joined, client] [key: value]'), ['one: joined', 'one: client'])
 })
 
 test('the longest suites start first', () => {
-  const seconds = longestFirst(suitesOfCi([])).map(labelOf).map(secondsOf)
+  const seconds = longestFirst(EVERY_COMMIT.map(shortFormOf)).map(labelOf).map(secondsOf)
   deepStrictEqual(
     seconds,
     seconds.toSorted((a, b) => b - a),
@@ -78,12 +91,12 @@ test('the longest suites start first', () => {
 test('times are read from the log of a run, except those of failed suites', () => {
   const lines = [
     durationLine('joined/joined-chaos (short)', 61_200, true),
-    durationLine('sync/group-sync-joined-4-1', 9_000, true),
+    durationLine('sync/group-sync+joined-4-1', 9_000, true),
     durationLine('storage/faults', 480_000, false),
   ]
   deepStrictEqual(secondsIn(lines.map(line => `ℹ ${line}\n`).join('')), {
     'joined/joined-chaos (short)': 62,
-    'sync/group-sync-joined-4-1': 9,
+    'sync/group-sync+joined-4-1': 9,
   })
 })
 

@@ -1,24 +1,23 @@
 /**
- * Every operation under one pair of conditions, in joined or in client mode. The commit or LOCKSTEP_SEED selects the
- * mode and the pair. `npm run test:degraded` runs the whole matrix.
+ * Every operation under one pair of conditions, in joined mode or with LOCKSTEP_MODE=client. LOCKSTEP_SEED selects
+ * another pair. `npm run test:degraded` runs the whole matrix.
  */
 
 import { notStrictEqual } from 'node:assert/strict'
-import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import { commitOfBuild } from '../../../src/node/version.ts'
-import { MATRICES, nameOf, pairsOf } from '../../support/degraded/matrices.ts'
+import { columnNamed, MATRICES, nameOf, pairsOf } from '../../support/degraded/matrices.ts'
 import { runColumns } from '../../support/degraded/round.ts'
 import type { Site } from '../../support/degraded/site.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { pick } from '../../support/scenarios/chance.ts'
 
-const commitHash = createHash('sha256').update(commitOfBuild() ?? '')
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? commitHash.digest().readUInt32BE())
-const random = seededRandom(seed)
-const mode = pick(['joined', 'client'] as const, random)
-const column = pick(pairsOf(MATRICES[mode]), random)
+const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const mode = process.env['LOCKSTEP_MODE'] === 'client' ? 'client' : 'joined'
+const column =
+  'LOCKSTEP_SEED' in process.env
+    ? pick(pairsOf(MATRICES[mode]), seededRandom(seed))
+    : columnNamed(MATRICES[mode], mode === 'joined' ? 'broker-down+node-down' : 'broker-down+coordinator-freezing')
 
 test(`in ${mode} mode, every operation completes or names its blocker: ${nameOf(column)}`, {
   skip: skipWithout('java', 'namespaces'),

@@ -1,15 +1,13 @@
 /**
- * The source keeps changing while a cutover waits. Every change is made once, and one outage. The commit or
- * LOCKSTEP_SEED selects their states and destinations.
+ * The source keeps changing while a cutover waits. Every change is made once, and one outage. LOCKSTEP_SEED
+ * selects their states and destinations.
  * A super user stands in for an identity that ACLs do not bind, as with Amazon MSK's IAM.
  */
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
-import { createHash } from 'node:crypto'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { denyWrites } from '../../../src/link/tasks/acls/write-block-acls.ts'
-import { commitOfBuild } from '../../../src/node/version.ts'
 import { repositoryRoot } from '../../support/cache.ts'
 import { CHANGE_NAMES, nameOf, OUTAGES, runHistory, STATES } from '../../support/cutover/change-history.ts'
 import { ChangingKafka, type Clusters, connect } from '../../support/cutover/changing-kafka.ts'
@@ -22,8 +20,7 @@ import { pick } from '../../support/scenarios/chance.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
 
 const skip = skipWithout('java')
-const commitHash = createHash('sha256').update(commitOfBuild() ?? '')
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? commitHash.digest().readUInt32BE())
+const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
 const random = seededRandom(seed)
 const BLOCK = ['--block-writes', '--source-allows-everyone=true', '--max-lag=1m', '--force']
 /** Nothing is killed here, and concurrent histories can starve a broker until it is fenced. */

@@ -1,10 +1,9 @@
 /** Which suites a run takes, in which form and in which order. Used by scripts/test.ts. */
-import { createHash } from 'node:crypto'
 import { globSync } from 'node:fs'
 import { repositoryRoot } from '../cache.ts'
 import { secondsOf } from './suite-seconds.ts'
 
-/** The part of a rotating suite that CI runs for every commit. */
+/** The part of a long suite that CI runs. */
 export interface ShortForm {
   /** Selects tests by name. Default: all of them. */
   readonly tests?: RegExp
@@ -14,7 +13,7 @@ export interface ShortForm {
 }
 
 export interface PlannedSuite {
-  /** `SUBJECT/NAME` of `test/suites/SUBJECT/NAME.suite.ts`. */
+  /** `SUBJECT/NAME` of `test/suites/SUBJECT/NAME.suite.ts`, or a key of `VARIANTS`. */
   readonly name: string
   readonly short?: ShortForm
 }
@@ -30,7 +29,70 @@ export const QUICK_SET: readonly string[] = [
   'storage/faults',
 ]
 
-/** Each subject of the rotation has an entry here, or a suite that does not rotate. */
+/** The suites that check every guarantee and both promises to users of a release. CI runs them for every commit. */
+export const EVERY_COMMIT: readonly string[] = [
+  ...QUICK_SET,
+  'broker/broker-crashes',
+  'broker/idempotence',
+  'broker/transactions',
+  'client/client-chaos',
+  'client/client-differential',
+  'client/client-history',
+  'client/client-migration',
+  'client/client-mode',
+  'client/client-stops',
+  'client/refused-configs',
+  'conformance/moved-topics',
+  'degraded/matrix-sample',
+  'distribution/package',
+  'distribution/runbooks',
+  'distribution/upgrade',
+  'failback/failback-joined',
+  'failback/joined-restore',
+  'failover/cutover',
+  'failover/first-and-last-steps',
+  'failover/forwarded-handover',
+  'failover/joined-failover',
+  'failover/joined-refused-configs',
+  'failover/lost-nodes',
+  'failover/migration',
+  'failover/promote',
+  'failover/readiness',
+  'interfaces/alerts',
+  'interfaces/apply',
+  'joined/forwarding',
+  'joined/joined-chaos',
+  'joined/joined-damage',
+  'joined/joined-differential',
+  'joined/joined-health',
+  'joined/joined-links',
+  'joined/joined-peers',
+  'joined/joined-promote',
+  'joined/joined-recovery',
+  'mirroring/differential',
+  'mirroring/forwarded-produce',
+  'mirroring/incidents',
+  'mirroring/kill-loop',
+  'mirroring/mirror-kafka-4',
+  'mirroring/verify',
+  'security/authorization',
+  'security/hostile-clients',
+  'security/parser-fuzz',
+  'security/security',
+  'security/security-links',
+  'simulation/peers-simulation',
+  'simulation/simulation',
+  'storage/kafka-cleaner',
+  'sync/acl-stopped-mirrors',
+  'sync/acl-sync',
+  'sync/group-sync',
+  'sync/schema-link',
+  'sync/schemas',
+  'sync/topic-config-values',
+  'web-ui/ui-cutover',
+  'web-ui/ui-mirrors',
+]
+
 export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'broker/broker-crashes': { env: { LOCKSTEP_ROUNDS: '3' } },
   'client/client-chaos': { env: { LOCKSTEP_ROUNDS: '10' } },
@@ -63,8 +125,6 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
     without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
   },
   'mirroring/kill-loop': { tests: /killed again and again/, env: { LOCKSTEP_ROUNDS: '3' } },
-  'mirroring/shapes-joined-kafka-3': { tests: /a chain of three clusters/ },
-  'simulation/peers-simulation': { env: { SEEDS: '30' } },
   'sources/old-sources': { tests: /Kafka 2\.1\.1/ },
   'sources/slow-line': { without: /delete\.retention\.ms=100/ },
   'sources/source-brokers': { env: { LOCKSTEP_ROUNDS: '1' } },
@@ -72,43 +132,39 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'storage/kafka-cleaner': { without: /^Kafka 3\./ },
 }
 
-/** Long runs, and repeats of a suite with another Kafka version or mode. CI runs one group of them per commit. */
-export const ROTATING: readonly string[] = [
-  ...Object.keys(SHORT_FORMS),
-  'broker/many-partitions',
-  'client/client-chaos-kafka-3',
-  'client/client-demo',
-  'client/client-differential-kafka-3',
-  'client/client-migration-kafka-3',
-  'client/client-mode-kafka-3',
-  'conformance/admin-calls',
-  'conformance/conformance-consumer-protocol',
-  'conformance/conformance-others',
-  'failback/failback-from-joined',
-  'failback/failback-to-joined',
-  'failback/joined-retry-window',
-  'failback/remote-groups',
-  'failover/migration-full',
-  'failover/promote-joined',
-  'failover/promote-kafka-3',
-  'interfaces/import-mirror-maker',
-  'joined/forwarding-kafka-3',
-  'joined/joined-cordon',
-  'joined/joined-leaving',
-  'joined/joined-placement-kafka-3',
-  'joined/joined-upgrade',
-  'mirroring/incidents-kafka-3',
-  'mirroring/kill-loop-kafka-3',
-  'mirroring/many-topics',
-  'mirroring/many-topics-kafka-3',
-  'mirroring/mirror-kafka-3',
-  'sources/source-brokers-kafka-3',
-  'storage/directory-interop',
-  'sync/auto-create-kafka-3',
-  'sync/group-sync-joined-4-1',
-  'sync/group-sync-kafka-3',
-  'sync/share-group-sync-joined',
-]
+const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
+const INTO_KAFKA_3 = { LOCKSTEP_DESTINATION_VERSION: '3.9.2' }
+
+/** `SUITE+VARIANT` runs a suite again with these environment variables. */
+export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'client/client-chaos+kafka-3': INTO_KAFKA_3,
+  'client/client-differential+kafka-3': INTO_KAFKA_3,
+  'client/client-migration+kafka-3': INTO_KAFKA_3,
+  'client/client-mode+kafka-3': INTO_KAFKA_3,
+  'degraded/matrix-sample+client': { LOCKSTEP_MODE: 'client' },
+  'failover/promote+joined': {
+    ...FROM_KAFKA_3,
+    LOCKSTEP_DESTINATION_VERSION: '4.4.0',
+    LOCKSTEP_DESTINATION_SECURITY: 'SASL_SSL',
+    LOCKSTEP_DESTINATION_SHAPE: '1+3',
+  },
+  'failover/promote+kafka-3': FROM_KAFKA_3,
+  'joined/forwarding+kafka-3': INTO_KAFKA_3,
+  'joined/joined-placement+kafka-3': { LOCKSTEP_CLUSTER_VERSION: '3.9.2' },
+  'mirroring/incidents+kafka-3': FROM_KAFKA_3,
+  'mirroring/kill-loop+kafka-3': FROM_KAFKA_3,
+  'mirroring/many-topics+kafka-3': FROM_KAFKA_3,
+  'mirroring/shapes+joined-kafka-3': INTO_KAFKA_3,
+  'sources/source-brokers+kafka-3': FROM_KAFKA_3,
+  'sync/auto-create+kafka-3': FROM_KAFKA_3,
+  'sync/group-sync+joined-4-1': {
+    LOCKSTEP_SOURCE_VERSION: '4.1.2',
+    LOCKSTEP_DESTINATION_VERSION: '4.1.2',
+    LOCKSTEP_DESTINATION_SHAPE: 'combined',
+    LOCKSTEP_DESTINATION_SECURITY: 'SSL',
+  },
+  'sync/group-sync+kafka-3': FROM_KAFKA_3,
+}
 
 /** These start no Kafka cluster, so one of them may run beside two suites that do. */
 export const WITHOUT_KAFKA: readonly string[] = [
@@ -165,52 +221,22 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'web-ui/ui',
 ]
 
-/** The time that one group of the rotation may add to a run. A suite that adds more forms a group by itself. */
-export const ROTATION_SECONDS_MAX = 300
-
-export const fileOf = (name: string): string => `test/suites/${name}.suite.ts`
+export const fileOf = (name: string): string => `test/suites/${name.split('+')[0]}.suite.ts`
 
 export const labelOf = ({ name, short }: PlannedSuite): string => (short ? `${name} (short)` : name)
 
 export const totalSeconds = (labels: readonly string[]): number =>
   labels.reduce((sum, label) => sum + secondsOf(label), 0)
 
-/** What these rotating suites add to a run, in which they replace their short forms. */
-export const addedSeconds = (names: readonly string[]): number =>
-  totalSeconds(names) -
-  totalSeconds(names.filter(name => name in SHORT_FORMS).map(name => labelOf({ name, short: {} })))
-
 export function allSuites(): string[] {
   const files = globSync(fileOf('*/*'), { cwd: repositoryRoot })
-  return files.map(file => file.slice('test/suites/'.length, -'.suite.ts'.length)).sort()
+  const names = files.map(file => file.slice('test/suites/'.length, -'.suite.ts'.length))
+  return [...names, ...Object.keys(VARIANTS)].sort()
 }
 
-/** Every rotating suite is in exactly one group, so each of them runs equally often. */
-export function rotationGroups(): string[][] {
-  const groups: string[][] = []
-  for (const name of ROTATING.toSorted((a, b) => addedSeconds([b]) - addedSeconds([a]))) {
-    const group = groups.find(names => addedSeconds([...names, name]) <= ROTATION_SECONDS_MAX)
-    if (group) group.push(name)
-    else groups.push([name])
-  }
-  return groups
-}
-
-/** The number of the group to run, from 1: the requested one (`LOCKSTEP_ROTATION`), or else that of the commit. */
-export function chooseGroup(commit: string, requested: string | undefined): number {
-  const count = rotationGroups().length
-  if (!requested) return 1 + (createHash('sha256').update(commit).digest().readUInt32BE() % count)
-  if (/^[1-9]\d*$/.test(requested) && Number(requested) <= count) return Number(requested)
-  throw new Error(`LOCKSTEP_ROTATION must be a group from 1 to ${count}, not "${requested}". --list shows the groups.`)
-}
-
-/** The suites that do not rotate, the given rotating ones in full, and the short forms of the others. */
-export function suitesOfCi(rotated: readonly string[]): PlannedSuite[] {
-  return allSuites().flatMap((name): PlannedSuite[] => {
-    if (!ROTATING.includes(name) || rotated.includes(name)) return [{ name }]
-    const short = SHORT_FORMS[name]
-    return short ? [{ name, short }] : []
-  })
+export function shortFormOf(name: string): PlannedSuite {
+  const short = SHORT_FORMS[name]
+  return short ? { name, short } : { name }
 }
 
 /** A long suite that starts last would keep the run going on one core. */

@@ -1,4 +1,4 @@
-/** How long each suite is expected to take on two cores. The times only order the suites and size the rotation. */
+/** How long each suite is expected to take on two cores. The times only order and select suites. */
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const FILE = new URL('suite-seconds.json', import.meta.url)
@@ -14,7 +14,7 @@ export const durationLine = (label: string, durationMs: number, hasPassed: boole
   `${label} took ${Math.ceil(durationMs / 1000)} s${hasPassed ? '' : ' and failed'}`
 
 export function secondsIn(log: string): Record<string, number> {
-  const lines = log.matchAll(/([\w-]+\/[\w-]+(?: \(short\))?) took (\d+) s(?! and failed)/g)
+  const lines = log.matchAll(/([\w-]+\/[\w+-]+(?: \(short\))?) took (\d+) s(?! and failed)/g)
   return Object.fromEntries(Array.from(lines, ([, label, seconds]) => [label, Number(seconds)]))
 }
 

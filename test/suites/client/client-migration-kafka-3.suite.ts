@@ -1,3 +1,0 @@
-/** client-migration.suite.ts once more, with Apache Kafka 3.9.2 as the destination. */
-process.env['LOCKSTEP_DESTINATION_VERSION'] = '3.9.2'
-await import('./client-migration.suite.ts')
