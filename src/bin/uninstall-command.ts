@@ -2,7 +2,7 @@
 import type { CommandAction } from '../cli/command-row.ts'
 import { confirm } from '../cli/context.ts'
 import { printReport } from '../cli/output.ts'
-import { formatAcl } from '../link/tasks/acls/withheld-acls.ts'
+import { formatAcl } from '../link/ports/acl-names.ts'
 import { findTraces, removeTraces, type Traces } from '../migration/uninstall.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 

@@ -11,6 +11,7 @@ interface SurveyedSource {
   readonly unreachable: Failed | undefined
   readonly topics: ReadonlyMap<string, unknown>
   readonly unreadable: ReadonlySet<string>
+  readonly withoutRead: ReadonlySet<string>
   readonly unwritable: ReadonlySet<string>
   readonly missingApis: readonly string[]
 }
@@ -36,7 +37,12 @@ export const fakeSurvey = (source: SurveyedSource, servers: readonly string[]) =
         clusterId: source.clusterId,
         missingApis: source.missingApis,
         brokers: [{ id: 1, address: 'source:9092', error: errorOf(source.unreachable) }],
-        topics: { names, unreadable: [], unwritable: [...source.unwritable], configsError: undefined },
+        topics: {
+          names,
+          unreadable: [...source.withoutRead],
+          unwritable: [...source.unwritable],
+          configsError: undefined,
+        },
       }
     },
   }) satisfies Pick<SourceCluster, 'probe' | 'survey'>

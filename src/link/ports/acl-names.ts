@@ -48,3 +48,13 @@ export const aclText = (acl: AclBinding): string =>
     acl.operation,
     acl.permissionType,
   ])
+
+/** Formats an entry for an error message. */
+export const formatAcl = (acl: AclBinding): string =>
+  `${aclPermissionTypes[acl.permissionType]} ${aclOperations[acl.operation]} for ${acl.principal} from ${acl.host} ` +
+  `on ${aclResourceTypes[acl.resourceType]} '${acl.resourceName}'`
+
+export const coversName = ({ patternType, resourceName }: AclBinding, name: string): boolean =>
+  aclPatternTypes[patternType] === 'PREFIXED'
+    ? name.startsWith(resourceName)
+    : resourceName === '*' || resourceName === name

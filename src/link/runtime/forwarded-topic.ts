@@ -139,7 +139,8 @@ export class ForwardedTopic {
     if (this.#held || !this.#following || nowMs - this.#releasedMs < UNBLOCK_MS)
       return { kind: 'unsent', message: `${this.#subject(record)} is being switched over.` }
     const cause = isDenied
-      ? `the link's principal may not write to source topic '${record.sourceTopic}'. Grant it WRITE at the source.`
+      ? `the link's principal may not write to source topic '${record.sourceTopic}'. ` +
+        'Grant it WRITE at the source, or remove a DENY ACL that overrides the grant.'
       : `the source refuses writes: ${result.message}`
     const message = `${this.#subject(record)} cannot forward records, because ${cause}`
     if (metrics) {

@@ -7,12 +7,12 @@ import type { CutoverRequest } from '../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { CrashingProcess } from '../fakes/crashing-process.ts'
 import { makeDistant } from '../fakes/distant-source.ts'
-import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
-import { SourceError } from '../ports/index.ts'
-import { allowEveryone } from '../tasks/acls/write-block-acls.ts'
+import { type AclBinding, SourceError } from '../ports/index.ts'
+import { allowEveryone, denyWrites } from '../tasks/acls/write-block-acls.ts'
 
 const selection = { pattern: '.*' }
 const autoCreating = {
@@ -552,3 +552,53 @@ test('a source whose every request takes longer than the limit on silence is not
   const [row] = await during(fixture, fixture.engine.alterMirrors('west', 'promote', request))
   deepEqual([row?.errorMessage, row?.warnings?.filter(text => /could not be listed/.test(text))], [null, []])
 })
+
+const EITHER = /Grant the link's principal \w+ on .*, or remove a DENY ACL that overrides the grant/
+const denyAll = { ...denyWrites('ord'), patternType: 4, operation: 2, principal: 'User:link' }
+const denials: [string, 'READ' | 'WRITE', AclBinding[], RegExp][] = [
+  ['a read-only topic', 'WRITE', [denyWrites('orders')], /remove .*: DENY WRITE for User:\* from \* on TOPIC 'orders'/],
+  [
+    "a prefixed DENY for the link's user",
+    'READ',
+    [denyAll],
+    /remove .*: DENY ALL for User:link from \* on TOPIC 'ord'/,
+  ],
+  ['a DENY of another operation', 'READ', [denyWrites('orders')], EITHER],
+  [
+    'a DENY for another user or one host',
+    'WRITE',
+    [
+      { ...denyAll, principal: 'User:app' },
+      { ...denyAll, host: '10.0.0.1' },
+    ],
+    EITHER,
+  ],
+  ['ACLs that the link cannot see', 'WRITE', [], EITHER],
+]
+
+for (const [cause, operation, acls, advice] of denials)
+  test(`the advice for a denied ${operation} fits ${cause}`, async () => {
+    const forwards = { [FORWARDING_KEY]: 'true' }
+    const fixture = await mirroring({ ...syncing, ...forwards })
+    const { source, engine } = fixture
+    const refused = () => {
+      throw new SourceError('authorization', 'the link may not describe ACLs')
+    }
+    const denied = operation === 'READ' ? source.withoutRead : source.unwritable
+    denied.add('orders')
+    source.admin.ownUsers = ['link']
+    Object.defineProperty(source, 'acls', { get: acls.length > 0 ? () => ({ kind: 'acls', acls }) : refused })
+    const preflight = await engine.preflightLink(linkRequest('new', forwards))
+    const texts = [
+      (await report(fixture)).of('mirrors', 'forwarding'),
+      preflight.find(({ name }) => name === `${operation}_TOPICS`)?.hint,
+    ]
+    if (operation === 'READ') {
+      const { conditions } = await engine.topics.explain('west', { sourceTopic: 'orders' })
+      texts.push(conditions.find(({ name }) => name === 'SOURCE_TOPIC_READABLE')?.hint)
+    }
+    for (const text of texts) {
+      match(String(text), advice)
+      equal(String(text).includes('Grant'), advice === EITHER, String(text))
+    }
+  })

@@ -82,7 +82,10 @@ test("the source's denial makes the mirror unhealthy until a batch is accepted, 
   }
   deepEqual(await sendWith({ ...denial, errorCode: ErrorCode.MESSAGE_TOO_LARGE }), [])
   deepEqual(await sendWith(denial), ['UNHEALTHY FORWARDING_REFUSED'])
-  match(reasons()[0]?.message ?? '', /^forwarded records fail, .*Grant it WRITE at the source$/)
+  match(
+    reasons()[0]?.message ?? '',
+    /^forwarded records fail, .*Grant it WRITE at the source, or remove a DENY ACL.*grant$/,
+  )
   deepEqual(await sendWith({ kind: 'written', baseOffset: 0, logAppendTimeMs: -1n }), [])
   await sendWith(denial)
   const isRefused = () => reasons().some(({ code }) => code === 'FORWARDING_REFUSED')

@@ -2,9 +2,9 @@
 
 import { listed } from '../../../core/listed.ts'
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
-import { aclOperations, aclResourceTypes, aclText } from '../../ports/acl-names.ts'
+import { aclOperations, aclResourceTypes, aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls } from '../../ports/index.ts'
-import { formatAcl, sharesResource } from '../../tasks/acls/withheld-acls.ts'
+import { sharesResource } from '../../tasks/acls/withheld-acls.ts'
 import { denyWrites, withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
 import { hasAcl } from './write-block.ts'
@@ -91,8 +91,8 @@ export async function checkAlterPermission({ source, signal }: CutoverLink): Pro
   if (isAllowed === undefined)
     return [finding('INFO', 'source', 'The block needs Alter on the cluster, which this source does not report.')]
   const message =
-    "The link's principal needs Alter on the source cluster. " +
-    'Grant it with: kafka-acls --add --allow-principal PRINCIPAL --operation Alter --cluster'
+    "The link's principal needs Alter on the source cluster. Remove a DENY ACL that applies to it, " +
+    'or grant it with: kafka-acls --add --allow-principal PRINCIPAL --operation Alter --cluster'
   return isAllowed ? [] : [finding('FAILED', 'source', message)]
 }
 

@@ -10,6 +10,7 @@ import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { CutoverRecord, Finding } from '../../api/cutover-api.ts'
 import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
+import { denialHints } from '../../remote/topics/grant-hint.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, finding, sourceTopicsOf } from './cutover-link.ts'
 import { schemaBlockers } from './schema-checks.ts'
@@ -136,6 +137,8 @@ export async function checkSourceTopics(link: CutoverLink): Promise<Finding[]> {
   if (link.mirrors.length === 0) return []
   const described = await link.source.describeTopics(sourceTopicsOf(link), link.signal)
   const topics = new Map(described.map(topic => [topic.name, topic]))
+  const isDenied = described.some(({ mayRead }) => mayRead === false)
+  const hintFor = isDenied ? await denialHints(link.source, 'READ', link.signal) : undefined
   return link.mirrors.flatMap(({ mirrorTopic, sourceTopic, sourceTopicId }) => {
     const topic = topics.get(sourceTopic)
     if (!topic || !isSameTopicId(topic.topicId, sourceTopicId))
@@ -145,7 +148,11 @@ export async function checkSourceTopics(link: CutoverLink): Promise<Finding[]> {
         `Source topic "${sourceTopic}" was deleted${topic ? ' and recreated' : ''}.`,
       )
     if (topic.mayRead !== false) return []
-    return finding('FAILED', mirrorTopic, `The link may no longer read source topic "${sourceTopic}".`)
+    return finding(
+      'FAILED',
+      mirrorTopic,
+      `The link may no longer read source topic "${sourceTopic}". ${hintFor?.([sourceTopic])}`,
+    )
   })
 }
 

@@ -6,23 +6,23 @@ import type { MirrorView } from '../../api/engine-api.ts'
 import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'
 import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
-import { grantHint } from '../../remote/topics/grant-hint.ts'
+import { denialHints } from '../../remote/topics/grant-hint.ts'
 import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
 
 const UNKNOWN =
   'It is not known whether producers still write to the source directly. ' +
   'The mirror must be caught up, and observed for 10 s.'
 const ONLY_HERE = 'The topic exists only at the destination. An application that moves back would lack its records.'
-const UNWRITABLE = `The source rejects forwarded records. ${grantHint('WRITE on the source topics')}`
 
 type Mirrors = ReadonlyMap<string, Pick<MirrorView, 'traffic'> | undefined>
 
 export async function checkForwarding(link: CutoverLink, mirrors: Mirrors): Promise<Finding[]> {
   const risks = link.destination.fence?.forwarding?.risks(link.mirrors.map(({ topicId }) => topicId)) ?? []
   const unwritable = unwritableOf(await link.source.describeTopics(sourceTopicsOf(link), link.signal)) ?? []
+  const hintFor = unwritable.length > 0 ? await denialHints(link.source, 'WRITE', link.signal) : undefined
   return [
     ...risks.map(risk => finding('WARNING', 'destination', risk)),
-    ...warningAbout(unwritable, UNWRITABLE),
+    ...warningAbout(unwritable, `The source rejects forwarded records. ${hintFor?.(unwritable)}`),
     ...checkTraffic(mirrors),
     ...(await checkOwnTopics(link)),
     ...checkRetryWindow(link),

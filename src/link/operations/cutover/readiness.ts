@@ -55,7 +55,7 @@ const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'CONFIG_REFUSED', 'LAG_UNKNOW
 const BLOCKS_PROMOTE = new Set(['LINK_STATE_BLOCKED', 'NOT_REPLICATED', 'NO_BROKER_IN_SYNC'])
 const UNVERIFIED_LIST =
   'An offline group coordinator would go unnoticed. ' +
-  "Grant the link's principal Describe on the topic __consumer_offsets."
+  "Grant the link's principal Describe on the topic __consumer_offsets, or remove a DENY ACL that overrides the grant."
 
 export async function checkReadiness(link: CheckedLink, request: CutoverRequest): Promise<Readiness> {
   // A check sends several requests. If only some brokers respond, one deadline keeps the others from costing a timeout

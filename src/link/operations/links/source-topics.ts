@@ -6,6 +6,7 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/index.ts'
 import { type TopicOrigin, type TopicOrigins, topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
+import { denialHints } from '../../remote/topics/grant-hint.ts'
 import { autoCreateConditions, isBlocker, mayBeMirrored } from '../../remote/topics/topic-conditions.ts'
 import {
   type AtSource,
@@ -80,7 +81,9 @@ async function explainTopic(
   const atSource = await checkSource(source, facts, sourceTopic)
   const origins: TopicOrigins = atSource.kind === 'found' ? await readOrigins(context, link, status) : notContacted
   const judged = topicFacts(factSources(context, link), facts, { name: sourceTopic, atSource, origins })
-  const { mirrored, conclusion, conditions } = topicVerdict(judged)
+  const isUnreadable = atSource.kind === 'found' && atSource.topic.mayRead === false
+  const readHint = isUnreadable ? (await denialHints(source, 'READ'))([sourceTopic]) : undefined
+  const { mirrored, conclusion, conditions } = topicVerdict({ ...judged, readHint })
   return {
     linkName: link.name,
     sourceTopicName: sourceTopic,

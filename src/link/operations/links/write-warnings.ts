@@ -22,11 +22,10 @@ export async function writeWarnings(
   if (names.length === 0) return []
   const late = new AbortController()
   const timer = clock.after(CHECK_MS, () => late.abort())
-  const topics = await runtime(before.linkId)
-    ?.source?.describeTopics(names, late.signal)
-    .catch(() => undefined)
-  timer.cancel()
+  const { source } = runtime(before.linkId) ?? {}
+  const topics = await source?.describeTopics(names, late.signal).catch(() => undefined)
   const checks = new CheckList()
-  checkWrites(checks, topics && unwritableOf(topics))
+  await checkWrites(checks, topics && unwritableOf(topics), { source, signal: late.signal })
+  timer.cancel()
   return checks.warnings
 }

@@ -13,7 +13,7 @@ import {
   type SourceSurvey,
   type SurveyedTopics,
 } from '../../ports/index.ts'
-import { grantHint } from '../topics/grant-hint.ts'
+import { denialHints, grantHint } from '../topics/grant-hint.ts'
 import { hintOf, sentence, validationFailed } from './reach-checks.ts'
 import { some } from './some-names.ts'
 import { checkWrites } from './write-check.ts'
@@ -36,15 +36,19 @@ export async function checkAccess(checks: CheckList, survey: SourceSurvey, subje
     checks.failed('DESCRIBE_TOPICS', validationFailed(subject, { failure, reason, cause: topics }), details)
     return
   }
-  checkTopics(checks, topics)
-  if (forwardsProduce(subject.configs.overrides)) checkWrites(checks, topics.unwritable)
+  await checkTopics(checks, topics, subject)
+  if (forwardsProduce(subject.configs.overrides)) await checkWrites(checks, topics.unwritable, subject)
   else checks.skipped('WRITE_TOPICS', 'The link does not forward Produce requests.')
   await checkStatusTopic(checks, topics, subject)
   await checkGroups(checks, survey, subject)
   await checkAcls(checks, survey, subject)
 }
 
-function checkTopics(checks: CheckList, { names, unreadable, configsError }: SurveyedTopics): void {
+async function checkTopics(
+  checks: CheckList,
+  { names, unreadable, configsError }: SurveyedTopics,
+  { source }: AccessSubject,
+): Promise<void> {
   const own = names.filter(name => !isNeverMirrored(name))
   if (own.length === 0)
     checks.warn(
@@ -58,7 +62,7 @@ function checkTopics(checks: CheckList, { names, unreadable, configsError }: Sur
     checks.warn(
       'READ_TOPICS',
       `The link is not authorized to read ${closed.length} topic(s): ${some(closed)}.`,
-      grantHint('READ on the source topics'),
+      (await denialHints(source, 'READ'))(closed),
     )
   else if (own.length > 0) checks.passed('READ_TOPICS', 'The remote cluster reports no missing READ permissions.')
   if (configsError)

@@ -97,7 +97,7 @@ export function existsAtSource(topic: string, link: string, atSource: AtSource):
   }
 }
 
-export function readableAtSource(atSource: AtSource): Condition {
+export function readableAtSource(atSource: AtSource, hint = grantHint('READ on the source topic')): Condition {
   const name = 'SOURCE_TOPIC_READABLE'
   if (atSource.kind !== 'found')
     return undetermined(name, 'SOURCE_TOPIC_NOT_FOUND', { detail: 'The source returned no metadata for the topic.' })
@@ -106,7 +106,6 @@ export function readableAtSource(atSource: AtSource): Condition {
       detail: 'The source does not report authorized operations (Kafka below 2.3).',
     })
   if (atSource.topic.mayRead) return met(name, 'The link is authorized to read the topic.')
-  const hint = grantHint('READ on the source topic')
   return unmet(name, 'AUTHORIZATION_ERROR', {
     detail: 'The link is authorized to describe the topic, but not to read it.',
     hint,
@@ -221,7 +220,7 @@ export function autoCreateConditions(facts: TopicFacts): Condition[] {
     linkIsRunning(link),
     sourceIsReachable(link),
     ...creationConditions(facts),
-    readableAtSource(atSource),
+    readableAtSource(atSource, facts.readHint),
     ...(link.prefix === '' ? [] : [isOriginal(origin)]),
     ...filterConditions(facts),
   ]

@@ -51,6 +51,8 @@ export interface TopicFacts {
   readonly mirror: MirrorView | undefined
   /** Why the last attempt to create it failed. */
   readonly attempt: TaskError | undefined
+  /** The remedy for a denied READ, if the source's ACLs were consulted. */
+  readonly readHint?: string | undefined
 }
 
 /** Topics of this cluster and what is recorded of them. */

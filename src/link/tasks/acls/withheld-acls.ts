@@ -1,6 +1,6 @@
 /** Decides which ALLOW entries ACL sync withholds because a DENY that limits them is not in force on this cluster. */
 import { isCidr, parseCidr } from '../../../core/cidr.ts'
-import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes } from '../../ports/acl-names.ts'
+import { aclOperations, aclPermissionTypes, coversName } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 
 /** No client connects from this address. */
@@ -31,12 +31,8 @@ export const limits = (deny: AclBinding, allow: AclBinding): boolean =>
   (coversHost(deny.host, allow.host) || coversHost(allow.host, deny.host))
 
 export const sharesResource = (left: AclBinding, right: AclBinding): boolean =>
-  left.resourceType === right.resourceType && (coversName(left, right) || coversName(right, left))
-
-const coversName = ({ patternType, resourceName }: AclBinding, other: AclBinding): boolean =>
-  aclPatternTypes[patternType] === 'PREFIXED'
-    ? other.resourceName.startsWith(resourceName)
-    : resourceName === '*' || resourceName === other.resourceName
+  left.resourceType === right.resourceType &&
+  (coversName(left, right.resourceName) || coversName(right, left.resourceName))
 
 const operationsOverlap = (denied: string, allowed: string): boolean =>
   denied === allowed || denied === 'ALL' || allowed === 'ALL' || impliedBy[denied]?.includes(allowed) === true
@@ -46,8 +42,3 @@ function coversHost(host: string, other: string): boolean {
   if (!isCidr(host)) return host === '*' || host === other
   return isCidr(other) || (parseCidr(host)?.contains(other) ?? true)
 }
-
-/** Formats an entry for an error message. */
-export const formatAcl = (acl: AclBinding): string =>
-  `${aclPermissionTypes[acl.permissionType]} ${aclOperations[acl.operation]} for ${acl.principal} from ${acl.host} ` +
-  `on ${aclResourceTypes[acl.resourceType]} '${acl.resourceName}'`

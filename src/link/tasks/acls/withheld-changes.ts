@@ -2,9 +2,11 @@
  * Selects the changes at the source that ACL sync withholds for the sake of stopped mirrors: those that would reduce
  * access to one, and those that without them would grant access that neither cluster grants now.
  */
+
+import { formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 import type { StoppedMirrorAccess } from './stopped-mirror-access.ts'
-import { formatAcl, isDeny, limits } from './withheld-acls.ts'
+import { isDeny, limits } from './withheld-acls.ts'
 
 export interface WithheldChange {
   readonly change: 'CREATE' | 'DELETE'
