@@ -62,7 +62,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'rest',
     'kill-switch/host-cluster.ts',
   ],
-  bin: ['core', 'node', 'cli', 'admin', 'demo', 'kill-switch', 'migration', 'link/tasks/acls/withheld-acls.ts'],
+  bin: ['core', 'node', 'cli', 'admin', 'demo', 'kill-switch', 'migration', 'link/ports/acl-names.ts'],
 }
 
 /** The folders of src/link, one layer per row. A folder may import only those before it, and that includes types. */
