@@ -42,7 +42,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'destination',
   ],
   migration: ['core', 'protocol', 'client', 'metadata', 'link', 'destination', 'kill-switch'],
-  ui: ['core/mirror-actions.ts', 'rest/schemas'],
+  ui: ['core/listed.ts', 'core/mirror-actions.ts', 'rest/schemas'],
   node: [
     'core',
     'protocol',

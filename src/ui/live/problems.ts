@@ -3,6 +3,7 @@
  * the title show it.
  */
 
+import { listed } from '../../core/listed.ts'
 import type { NodeData } from '../../rest/schemas/clusters.ts'
 import type { CutoverSummaryData } from '../../rest/schemas/cutover-status.ts'
 import { hasEnded } from '../../rest/schemas/cutover-text.ts'
@@ -93,7 +94,27 @@ export function linkStatus(link: LinkData): { readonly value: string; readonly t
   }
 }
 
-const linkProblems = (link: LinkData): Problem[] => linkHealthOf(link).reasons.map(reason => problemOf(link, reason))
+function linkProblems(link: LinkData): Problem[] {
+  const { link_name: name } = link
+  const { reasons } = linkHealthOf(link)
+  const errors = (link.tasks ?? [])
+    .flatMap(task => task.errors)
+    .filter(({ error_code }) => error_code !== 'SUPPRESSED_ERRORS')
+  const conflicts = errors.filter(({ error_code }) => error_code === 'TOPIC_EXISTS_ERROR')
+  if (conflicts.length === 0) return reasons.map(reason => problemOf(link, reason))
+  const topics = conflicts.map(({ error_message: message }) => /'([^']+)'/.exec(message)?.[1] ?? message)
+  const blocked: Problem = {
+    tone: 'warn',
+    title: `Link "${name}": existing topics block auto-created mirrors`,
+    detail:
+      `This cluster already has ${listed(topics)}. ` +
+      'Delete such a topic here, or exclude it in auto.create.mirror.topics.filters.',
+    sinceMs: null,
+    href: `${linkHref(name)}/tasks`,
+  }
+  const others = reasons.filter(({ code }) => code !== 'TASK_FAILING' || conflicts.length < errors.length)
+  return [blocked, ...others.map(reason => problemOf(link, reason))]
+}
 
 function problemOf(link: LinkData, reason: LinkHealthReason): Problem {
   const { link_name: name } = link

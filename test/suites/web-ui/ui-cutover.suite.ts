@@ -6,6 +6,7 @@ import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { skipWithout } from '../../support/requirements.ts'
+import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { overflow, seriousFindings } from '../../support/ui/accessibility.ts'
 import { type BrowserWindow, UiBrowser } from '../../support/ui/browser.ts'
 import { ensureBuiltUi } from '../../support/ui/built-ui.ts'
@@ -136,5 +137,41 @@ test('records that reach the source afterwards are shown as stranded, and every 
   await page.goto(`${fixture.node.rest.origin}/#/events`)
   await page.getByLabel('Filter events').fill('Cutover (west)')
   for (const state of ['promoting', 'completed']) await page.getByText(state, { exact: true }).first().waitFor()
+  deepEqual(complaints, [])
+})
+
+const createTopic = (node: LockstepNode, name: string): Promise<unknown> =>
+  node.rest.call('POST', '/topics', { topic_name: name, partitions_count: 1 })
+
+test('the overview names the existing topics that block auto-created mirrors', { skip }, async () => {
+  const { page } = window
+  const { source, node } = fixture
+  for (const topic of ['clicks.mobile', 'clicks.web']) await createTopic(node, topic)
+  await createTopic(source, 'clicks.tv')
+  await MirrorLink.create(node, 'clicks', {
+    bootstrap: source.bootstrap,
+    configs: {
+      'mirror.produce.forwarding.enable': 'true',
+      'auto.create.mirror.topics.enable': 'true',
+      'auto.create.mirror.topics.filters':
+        '{"topicFilters":[{"name":"clicks.","patternType":"PREFIXED","filterType":"INCLUDE"}]}',
+    },
+  })
+  await page.goto(`${node.rest.origin}/#/`)
+  const problem = page.locator('.problem', { hasText: 'Link "clicks": existing topics block auto-created mirrors' })
+  await problem.waitFor()
+  await assertUsable(page, 'blocked-mirrors')
+  match(String(await problem.textContent()), /already has clicks\.mobile, clicks\.web\. Delete/)
+  equal(await page.locator('.problem', { hasText: 'Link "clicks": task failing' }).count(), 0)
+})
+
+test('the readiness report of a forwarding link names the topics that only the destination has', { skip }, async () => {
+  const { page, complaints } = window
+  for (const topic of ['clicks.kiosk', 'scratch']) await createTopic(fixture.node, topic)
+  await page.goto(`${fixture.node.rest.origin}/#/links/clicks/cutover`)
+  const check = page.locator('.checks li', { hasText: 'Produce forwarding' })
+  for (const topic of ['clicks.kiosk', 'scratch'])
+    await check.getByText(`${topic}: The topic exists only at the destination`).waitFor()
+  await assertUsable(page, 'own-topics')
   deepEqual(complaints, [])
 })

@@ -23,8 +23,9 @@ export async function checkForwarding(link: CutoverLink, mirrors: Mirrors): Prom
   return [
     ...risks.map(risk => finding('WARNING', 'destination', risk)),
     ...warningAbout(unwritable, `The source rejects forwarded records. ${hintFor?.(unwritable)}`),
-    ...checkTraffic(mirrors),
+    // A report may show only its first findings, and the traffic has one for each mirror.
     ...(await checkOwnTopics(link)),
+    ...checkTraffic(mirrors),
     ...checkRetryWindow(link),
   ]
 }
