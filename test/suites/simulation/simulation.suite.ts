@@ -1,15 +1,10 @@
-/** The simulation with 60 seeds: the real engine against a source, disks and a network that fail at random. */
+/** The real engine against a source, disks and a network that fail at random. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { simulate, stepsPerRun } from '../../support/simulation/simulate.ts'
+import { testHistories } from '../../support/simulation/histories.ts'
+import { engineSimulator, simulate } from '../../support/simulation/simulate.ts'
 
-const seeds = 60
-
-test(`every rule holds in ${seeds} histories of ${stepsPerRun} random steps`, async t => {
-  let simulatedMs = 0
-  for (let seed = 1; seed <= seeds; seed++) simulatedMs += (await simulate(seed)).simulatedMs
-  t.diagnostic(`${Math.round(simulatedMs / 3_600_000)} simulated hours`)
-})
+testHistories('every rule holds in new random histories', engineSimulator, { count: 150, exercises: ['effects'] })
 
 test('a seed gives the same history every time', async () => {
   const [first, second] = [await simulate(11), await simulate(11)]

@@ -5,13 +5,14 @@
 import { actAtRandom } from './actions.ts'
 import { Checks } from './checks.ts'
 import { SimulationFixture, soundNetwork } from './fixture.ts'
+import type { Simulator } from './histories.ts'
 import { linkOf, sourceTopicNames } from './link-names.ts'
 import { createLinks, createMirrors } from './operator-actions.ts'
 import { Promises } from './promises.ts'
 import { soundDisk } from './simulated-process.ts'
 
 /** Random steps of one run; between two of them up to 2.5 s pass. */
-export const stepsPerRun = 300
+const stepsPerRun = 300
 
 /** Last steps in the message of a failure; the environment variable STEPS asks for more. */
 const stepsShown = Number(process.env['STEPS'] ?? 40)
@@ -58,6 +59,14 @@ export async function simulate(seed: number): Promise<SimulationReport> {
     incidents: [...new Set(events)].sort().join(' '),
     trace: fixture.trace,
   }
+}
+
+export const engineSimulator: Simulator = {
+  script: 'simulate',
+  run: async seed => {
+    const { incarnations, effects, simulatedMs } = await simulate(seed)
+    return { incarnations, effects, minutes: Math.round(simulatedMs / 60_000) }
+  },
 }
 
 async function run(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {

@@ -1,6 +1,8 @@
 // One run of the simulation of two sides, from its seed alone: random actions with checks after each, then healing, and
 // the way back to one writer and a mirror that is the same.
+
 import { equal } from 'node:assert/strict'
+import type { Simulator } from '../histories.ts'
 import { bringTogether } from './bring-together.ts'
 import { actAtRandom, heal } from './peer-actions.ts'
 import { PeersRun } from './peers-run.ts'
@@ -66,4 +68,12 @@ async function groupsAtRest({ fixture, groups }: PeersRun): Promise<void> {
   const before = groups.snapshot()
   await fixture.step(10_000)
   equal(groups.snapshot(), before, 'offsets of groups swing')
+}
+
+export const peersSimulator: Simulator = {
+  script: 'simulate:peers',
+  run: async seed => {
+    const { divergences, restores, acknowledged, consumed } = await simulatePeers(seed)
+    return { divergences, restores, acknowledged, consumed }
+  },
 }

@@ -1,0 +1,73 @@
+/** Runs a simulator over many seeds: as a test, with new seeds for each commit, and as a command. */
+import { createHash } from 'node:crypto'
+import { test } from 'node:test'
+import { parseArgs } from 'node:util'
+import { messageOf } from '../../../src/core/errors.ts'
+import { git } from '../runner/changed-suites.ts'
+
+export interface Simulator {
+  /** The npm script that calls `runCommand` for it. */
+  readonly script: string
+  /** Rejects if a rule is broken. Resolves to how often things happened, which shows that the rules were exercised. */
+  readonly run: (seed: number) => Promise<Readonly<Record<string, number>>>
+}
+
+export interface Histories {
+  readonly count: number
+  /** Seeds that once found a fault. They lose that history when the simulator changes, so a fault needs a test too. */
+  readonly kept?: readonly number[]
+  /** The counts that must be above 0 after all histories. */
+  readonly exercises: readonly string[]
+}
+
+/** From the commit's files, so that neither a new message nor an empty commit makes a failing seed go away. */
+function firstSeed(): number {
+  const tree = git('rev-parse', 'HEAD^{tree}') ?? ''
+  return Number(process.env['LOCKSTEP_SEED'] ?? createHash('sha256').update(tree).digest().readUInt32BE() % 2 ** 30)
+}
+
+const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, index) => first + index)
+
+async function runSeeds({ script, run }: Simulator, seeds: readonly number[], onFailure: (text: string) => void) {
+  const totals: Record<string, number> = {}
+  for (const seed of seeds)
+    try {
+      for (const [name, count] of Object.entries(await run(seed))) totals[name] = (totals[name] ?? 0) + count
+    } catch (error) {
+      onFailure(`${messageOf(error)}\nReplay it with: npm run ${script} -- --from ${seed} --seeds 1`)
+    }
+  return totals
+}
+
+export function testHistories(name: string, simulator: Simulator, { count, kept = [], exercises }: Histories): void {
+  test(name, async t => {
+    const first = firstSeed()
+    t.diagnostic(`npm run ${simulator.script} -- --from ${first} --seeds ${count}`)
+    const totals = await runSeeds(simulator, [...kept, ...seedsFrom(first, count)], text => t.assert.fail(text))
+    t.diagnostic(JSON.stringify(totals))
+    t.assert.deepEqual(
+      exercises.filter(each => !totals[each]),
+      [],
+    )
+  })
+}
+
+/** `--seeds N --from S --stop F` runs N seeds from S on, until F have failed. `--first` means `--stop 1`. */
+export async function runCommand(simulator: Simulator): Promise<void> {
+  const { values } = parseArgs({
+    options: {
+      seeds: { type: 'string', default: '100' },
+      from: { type: 'string', default: '1' },
+      stop: { type: 'string', default: '20' },
+      first: { type: 'boolean', default: false },
+    },
+  })
+  const seeds = seedsFrom(Number(values.from), Number(values.seeds))
+  let failed = 0
+  const totals = await runSeeds(simulator, seeds, text => {
+    console.error(text)
+    if (++failed >= (values.first ? 1 : Number(values.stop))) process.exit(1)
+  })
+  console.log(`${seeds.length - failed} of ${seeds.length} seeds from ${values.from} held: ${JSON.stringify(totals)}`)
+  process.exitCode = failed === 0 ? 0 : 1
+}
