@@ -1,8 +1,8 @@
-/** The plan of the matrix of joined destinations, and whether what CI runs of it holds every value that it varies. */
+/** The plan of the matrix of joined destinations, and whether the variants of suites hold every value that it varies. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { allCombinations, type Combination, matrixSuites, nameOf, plannedRuns } from '../support/matrix/combinations.ts'
+import { VARIANTS } from '../support/runner/suite-plan.ts'
 
 const columns = ['source', 'destination', 'shape', 'security'] as const
 
@@ -40,11 +40,10 @@ test('every suite runs with every version on both sides, or as far as it has som
     )
 })
 
-test('the suites of CI hold the oldest and newest destination, every shape and security, and a joined cluster as source', () => {
-  const ofCi = globSync('test/suites/*/*.suite.ts').flatMap(path => {
-    const text = readFileSync(path, 'utf8')
-    const suite = /await import\('\.\/(.*)\.suite\.ts'\)/.exec(text)?.[1] ?? ''
-    const said = (name: string) => new RegExp(`'LOCKSTEP_${name}'\\] = '(.*)'`).exec(text)?.[1]
+test('the variants of suites hold the oldest and newest destination, every shape and security, and a joined cluster as source', () => {
+  const ofCi = Object.entries(VARIANTS).flatMap(([variant, env]) => {
+    const suite = variant.split(/[/+]/)[1]
+    const said = (name: string) => env[`LOCKSTEP_${name}`]
     const destination = said('DESTINATION_VERSION')
     if (destination === undefined || matrixSuites.every(({ name }) => name !== suite)) return []
     const shape = said('DESTINATION_SHAPE') ?? '1+2'
