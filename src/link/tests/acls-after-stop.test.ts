@@ -243,6 +243,47 @@ test('the ALLOW of a write fence outlives the fence if the source has the same e
   await fixture.engine.stop()
 })
 
+const READ_ONLY = 'DENY * WRITE TOPIC orders'
+
+/** `orders` has the standard fence of joined mode, whose DENY equals `READ_ONLY`. */
+async function behindFence(): Promise<EngineFixture> {
+  const fixture = await mirroring([])
+  fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+  fixture.cluster.fence.acls.set('orders', ['deny'])
+  fixture.cluster.changeAcls(() => [parse(READ_ONLY)])
+  return fixture
+}
+
+// The sync found the entry present and did not record it, so the stop deleted it with the fence.
+test("the source's DENY outlives a write fence that had the same entry first", async () => {
+  const fixture = await behindFence()
+  await syncFrom(fixture, [READ_ONLY])
+  await fixture.engine.alterMirrors('west', 'failover', orders)
+  deepEqual(fixture.cluster.fence.acls.get('orders'), ['deny'])
+  await fixture.engine.stop()
+})
+
+test("a DENY that the source drops stays as the fence's, and ends with it", async () => {
+  const fixture = await behindFence()
+  await syncFrom(fixture, [READ_ONLY])
+  await syncFrom(fixture, [])
+  assertAcls(fixture, [READ_ONLY])
+  await fixture.engine.alterMirrors('west', 'failover', orders)
+  deepEqual(fixture.cluster.fence.acls.get('orders'), [])
+  await fixture.engine.stop()
+})
+
+test("a DENY that the source gets while a promote waits does not keep the fence's", async () => {
+  const fixture = await behindFence()
+  fixture.source.topics.get('orders')?.partitions[0]?.append(batchAt(3, 1))
+  await fixture.engine.alterMirrors('west', 'promote', orders)
+  await syncFrom(fixture, [READ_ONLY])
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'PENDING_STOPPED')
+  await fixture.engine.alterMirrors('west', 'failover', orders)
+  deepEqual(fixture.cluster.fence.acls.get('orders'), [])
+  await fixture.engine.stop()
+})
+
 test('a new link coordinator withholds and lists the same changes', async () => {
   const nodes = new TwoNodes()
   await nodes.start()

@@ -10,7 +10,7 @@ import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { AclRefusals } from './acl-refusals.ts'
-import { type FenceOf, withoutFenceAcls } from './fence-acls.ts'
+import { type FenceOf, isStandardFenceDeny, withoutFenceAcls } from './fence-acls.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
@@ -72,6 +72,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const ignored = selected.filter(isIgnored)
   const supported = selected.filter(acl => !isIgnored(acl))
   const refusedDenies = await createMissing(parts, supported.filter(isDeny), present)
+  await adoptFenceDenies(parts, supported.filter(isDeny))
 
   const unenforced = [...ignored.filter(isDeny), ...refusedDenies]
   const withheld = new Set(selected.filter(acl => unenforced.some(deny => limits(deny, acl))))
@@ -214,6 +215,17 @@ async function adoptFenceAllows(parts: AclSyncParts, wanted: readonly AclBinding
 }
 
 /**
+ * The link owns a fence's DENY that the source has too, or the stop would make a read-only topic writable. Once a stop
+ * is requested, a new DENY at the source is meant for the source's producers.
+ */
+async function adoptFenceDenies(parts: AclSyncParts, wanted: readonly AclBinding[]): Promise<void> {
+  const found = wanted.filter(acl => isStandardFenceDeny(parts, acl) && !parts.desired.ownsAcl(parts.linkId, acl))
+  if (found.length === 0) return
+  const stopping = new Set(stoppedMirrors(parts, parts.linkId).map(({ topic }) => topic))
+  for (const portion of portions(found.filter(acl => !stopping.has(acl.resourceName)))) await own(parts, portion)
+}
+
+/**
  * The wanted entries that another link created. This link becomes a second owner, so they stay until both drop them.
  */
 function shared(
@@ -265,10 +277,13 @@ async function create(parts: AclSyncParts, acls: readonly AclBinding[]): Promise
   if (created > 0) logger.info('creating ACLs from the source', { created })
 }
 
-/** Deletes the entries that no other link owns. Ownership ends afterwards, so a crash only repeats the deletion. */
+/**
+ * Deletes the entries that no other link owns and no write fence needs. Ownership ends afterwards, so a crash only
+ * repeats the deletion.
+ */
 async function release(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
   const { admin, desired, logger, refusals, linkId } = parts
-  const unshared = acls.filter(acl => !desired.isAclOwnedByAnother(linkId, acl))
+  const unshared = acls.filter(acl => !desired.isAclOwnedByAnother(linkId, acl) && !isStandardFenceDeny(parts, acl))
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))

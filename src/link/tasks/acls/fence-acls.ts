@@ -2,6 +2,7 @@
  * Recognizes the ACLs with which a Lockstep cluster fences its mirrors. They last only as long as the mirror, so ACL
  * sync does not copy them.
  */
+import { aclText } from '../../ports/acl-names.ts'
 import {
   type AclBinding,
   type Destination,
@@ -10,7 +11,7 @@ import {
   fenceAllowOf,
 } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
-import { admitsWriters } from '../../state/fenced-mirror.ts'
+import { admitsWriters, isFenced } from '../../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { allowEveryone, denyWrites, isWriteBlock } from './write-block-acls.ts'
 
@@ -82,6 +83,22 @@ export function operatorAclsOf({ desired, destination }: Parts, topic: string): 
   const markers = here.kind === 'acls' ? here.acls : []
   const synced = syncedFenceAcls(desired, topic)
   return present.filter(name => !synced.includes(name) && !isWriteBlock(ENTRIES[name](topic), markers))
+}
+
+/** True if the entry is the DENY that a standard fence has created, and no operator had it before. */
+export function isStandardFenceDeny({ desired, destination }: Parts, acl: AclBinding): boolean {
+  const topic = acl.resourceName
+  if (aclText(acl) !== aclText(denyWrites(topic))) return false
+  if (!destination.fence?.forwarding?.presentAcls(topic).includes('deny')) return false
+  return desired.links().some(({ linkId }) => {
+    const record = desired.mirror(linkId, topic)
+    return (
+      record &&
+      isFenced(record) &&
+      (record.fence ?? 'standard') === 'standard' &&
+      !record.operatorAcls?.includes('deny')
+    )
+  })
 }
 
 /** A fence has DENY WRITE or ALLOW ALL for every principal, or entries for those that it names. */
