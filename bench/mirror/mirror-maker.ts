@@ -14,7 +14,6 @@ const jvmArguments = [
   '-XX:+UseG1GC',
   '-XX:MaxGCPauseMillis=20',
   '-XX:InitiatingHeapOccupancyPercent=35',
-  '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
 ]
 
 export const MIRROR_MAKER_VERSION = '4.3.1'
@@ -36,13 +35,17 @@ export class MirrorMaker {
     readonly topics: readonly string[]
     /** Of the topics at the target; default 1. */
     readonly replicas?: number
-    readonly properties?: Readonly<Record<string, string>>
+    /** Undefined leaves a property at MirrorMaker's default. */
+    readonly properties?: Readonly<Record<string, string | undefined>>
+    readonly jvmArguments?: readonly string[]
   }): Promise<MirrorMaker> {
     const jars = await kafkaJars(MIRROR_MAKER_VERSION)
     const folder = await mkdtemp(join(tmpdir(), 'lockstep-bench-mm2-'))
     const file = join(folder, 'mm2.properties')
-    await writeProperties(file, { ...propertiesFor(of), ...of.properties })
-    const args = [...jvmArguments, '-cp', join(jars, '*'), 'org.apache.kafka.connect.mirror.MirrorMaker', file]
+    const properties = Object.entries({ ...propertiesFor(of), ...of.properties })
+    await writeProperties(file, Object.fromEntries(properties.filter(([, value]) => value !== undefined)))
+    const jvm = [...(of.jvmArguments ?? jvmArguments), '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn']
+    const args = [...jvm, '-cp', join(jars, '*'), 'org.apache.kafka.connect.mirror.MirrorMaker', file]
     return new MirrorMaker(await startProcess('java', args, { cwd: folder }), folder)
   }
 

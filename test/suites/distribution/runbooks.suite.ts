@@ -12,7 +12,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import type { Application } from '../../support/runbooks/application.ts'
-import { quotedIn, stepsOf } from '../../support/runbooks/runbook-commands.ts'
+import { quotedIn, removalOf, stepsOf } from '../../support/runbooks/runbook-commands.ts'
 import {
   aclsOf,
   awaitMirrors,
@@ -58,15 +58,6 @@ const run = ({ to, app }: Move, commands: string): Promise<string> =>
   to.run(commands, { TOPIC: app.topics, LISTED_TOPIC: app.topics.slice(-1), GROUP: app.group })
 
 const grantsOf = ({ isOpen }: Site): string => (isOpen ? steps.grantListed : steps.grantAll)
-
-/** The commands that undo the `--add` commands, last first. */
-const removalOf = (commands: string): string =>
-  commands
-    .split('\n')
-    .filter(line => line.includes('--add '))
-    .map(line => line.replace('--add ', '--remove --force '))
-    .reverse()
-    .join('\n')
 
 const aclsAt = ({ driver }: Site, bootstrap: string): Promise<string[]> =>
   driver.call('admin-security', { op: 'acls', bootstrap, filter: [] })

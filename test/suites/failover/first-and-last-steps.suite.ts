@@ -1,160 +1,365 @@
-/** A migration that begins with a real MirrorMaker 2, and migrations that end without a trace of the nodes. */
-import { deepEqual, equal, match } from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
-import { MirrorMaker, MIRROR_MAKER_VERSION as version } from '../../../bench/mirror/mirror-maker.ts'
-import { repositoryRoot } from '../../support/cache.ts'
-import { runTool } from '../../support/child-process.ts'
-import { javaProperties } from '../../support/clients/client-security.ts'
+/**
+ * The manual's commands, run as written, from a real MirrorMaker 2 to a cluster without a trace of the nodes. One
+ * migration runs in joined mode. The next runs in client mode, on the clusters that the first has left.
+ */
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { after, before, test } from 'node:test'
 import { eventually } from '../../support/eventually.ts'
-import { JavaDriver } from '../../support/java/driver.ts'
-import { KafkaCluster } from '../../support/kafka/cluster.ts'
-import { startManagedDestination } from '../../support/managed/managed-destination.ts'
+import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
-import { writeProperties } from '../../support/properties-file.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
-import { TopicSide } from '../../support/scenarios/topic-side.ts'
-import { authOf } from '../../support/security/plain-cluster.ts'
-import { AUTHORIZER, allow } from '../../support/security/secured-cluster.ts'
+import { aclsOf, type Inventory, inventoryOf, registeredBrokers } from '../../support/runbooks/cluster-inventory.ts'
+import {
+  LINK,
+  LINK_PASSWORD,
+  type MirrorMakerSite,
+  type Operator,
+  startMirrorMakerSite,
+} from '../../support/runbooks/mirror-maker-site.ts'
+import { quotedIn, removalOf, stepsOf } from '../../support/runbooks/runbook-commands.ts'
+import { awaitUser } from '../../support/runbooks/runbook-site.ts'
+import type { TopicSide } from '../../support/scenarios/topic-side.ts'
+import { allow } from '../../support/security/secured-cluster.ts'
+
+const IMPORT = 'docs/mirror-maker.md'
+const MIGRATION = 'docs/migration.md'
+const steps = {
+  ...stepsOf(IMPORT, 'Moving from MirrorMaker 2', 'import', 'record', 'deleteTopics', 'apply', 'commit'),
+  ...stepsOf(MIGRATION, '1. Prepare', 'createUser'),
+  ...stepsOf(MIGRATION, 'A closed source', 'grantAll'),
+  ...stepsOf(MIGRATION, '4. Cut over', 'checkBlock', 'grantAlter', 'cutover', 'status'),
+  ...stepsOf(MIGRATION, 'Moving clients one at a time', 'forward', 'sync', 'exclude', 'checkMoved', 'cutoverLive'),
+  ...stepsOf(MIGRATION, '5. Finish', 'denyWrites', 'review', 'deleteLink'),
+  ...stepsOf(MIGRATION, 'Removing the last node', 'drain', 'unregister', 'uninstall'),
+}
+const [previewApply = ''] = steps.apply.split('\n')
+const [drain = '', listNodes = ''] = steps.drain.split('\n')
+const [, uninstall = ''] = steps.uninstall.split('\n')
+
+const WAIT = { intervalMs: 300 }
+const PARTITIONS = [0, 1, 2]
+/** Each partition has so many records before MirrorMaker starts, of which the source has deleted half. */
+const HISTORY = [400, 100, 0]
+const COPIED = 800
+/** These records of MirrorMaker's copy are equal in timestamp, key and value. */
+const TWINS = { from: 700, to: 705 }
+/** Of each partition's copy, the source deletes so many records after MirrorMaker has stopped. */
+const ONLY_AT_TARGET = [100, 0, 0]
 
 const skip = skipWithout('java')
-const WAIT = { timeoutMs: 90_000, intervalMs: 300 }
+const opened = new Opened()
+let site: MirrorMakerSite
 
-async function cli(line: string, exitCode = 0, input = ''): Promise<string> {
-  const command = [join(repositoryRoot, 'src/bin/lockstep.ts'), ...line.split(' ')]
-  const { status, stdout, stderr } = await runTool(process.execPath, command, { input })
-  equal(status, exitCode, `${line}: ${stdout}${stderr}`)
-  return line.startsWith('import mirror-maker') ? stdout : (stdout + stderr).replace(/\s+/g, ' ')
+before(async () => {
+  if (!skip) site = await startMirrorMakerSite(opened)
+})
+after(() => opened.close())
+
+interface Migration extends Operator {
+  readonly sourceTopic: string
+  readonly prefix: string
+  /** MirrorMaker's topic, and then the mirror. */
+  readonly topic: string
 }
 
-const endOf = async (side: TopicSide, topic: string) => (await side.describe(topic)).partitions[0]?.highWatermark
-const ownTopicsOf = async (side: TopicSide) =>
-  (await side.call<string[]>('admin-topics', { op: 'list' })).filter(name => name.includes('lockstep'))
-const aclsOf = (side: TopicSide) => side.call<string[]>('admin-security', { op: 'acls', filter: [] })
+/** For each group, the source offset of its first unread record in each partition. */
+type Positions = ReadonlyMap<string, readonly number[]>
 
-function openedFor(t: TestContext): Opened {
-  const opened = new Opened()
-  t.after(() => opened.close())
-  return opened
+const endsOf = async (side: TopicSide, topic: string) =>
+  (await side.describe(topic)).partitions.map(({ highWatermark }) => highWatermark)
+
+const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
+
+/** Appends records at the source. Their values are their offsets, which MirrorMaker's copy does not keep. */
+async function append({ sourceTopic }: Migration, counts: readonly number[]): Promise<void> {
+  const ends = await endsOf(site.there, sourceTopic)
+  for (const [partition, length] of counts.entries()) {
+    const records = Array.from({ length }, (_, index) => ({ value: String((ends[partition] ?? 0) + index) }))
+    await site.there.produce(sourceTopic, { partition, records, idempotent: false })
+  }
 }
 
-test('groups keep their place from MirrorMaker to client mode, which then leaves no trace', { skip }, async t => {
-  const opened = openedFor(t)
-  const folder = await mkdtemp(join(tmpdir(), 'lockstep-steps-'))
-  t.after(() => rm(folder, { recursive: true }))
-  const driver = await opened.add(JavaDriver.start({ version }))
-  const [source, destination] = await Promise.all([
-    opened.add(
-      KafkaCluster.start({
-        version,
-        properties: { 'authorizer.class.name': AUTHORIZER, 'super.users': 'User:ANONYMOUS' },
-      }),
-    ),
-    opened.add(startManagedDestination(driver, { rules: {}, allowsEveryone: true })),
-  ])
-  const there = new TopicSide(driver, { bootstrap: source.bootstrap, dataDirectory: '' })
-  const { here } = destination
-  await there.createTopic('orders')
-  await there.produce('orders', { generate: { count: 1000 } })
-  await there.deleteRecords('orders', { 0: 200 })
-  const admin = javaProperties(authOf('admin'))
-  const mirrorMaker = await opened.add(
-    MirrorMaker.start({
-      source: source.bootstrap,
-      target: here.bootstrap,
-      topics: ['orders'],
-      properties: {
-        ...Object.fromEntries(Object.entries(admin).map(([key, value]) => [`target.${key}`, value])),
-        'plugin.discovery': 'service_load',
-        'offset.storage.partitions': '1',
-        'status.storage.partitions': '1',
-      },
-    }),
+const each = (count: number) => PARTITIONS.map(() => count)
+
+/** Runs MirrorMaker until it has copied the source. Returns the source offset of each partition's first copy. */
+async function runMirrorMaker(
+  migration: Migration,
+  properties: Readonly<Record<string, string | undefined>>,
+): Promise<number[]> {
+  const { here, there } = site
+  const { sourceTopic, topic, run } = migration
+  await run(`${steps.createUser}\n${steps.grantAll}`)
+  await awaitUser(there.driver, there.bootstrap, 'link')
+  await there.createTopic(sourceTopic, { partitions: PARTITIONS.length, configs: { 'retention.ms': '864000000' } })
+  await append(migration, HISTORY)
+  await there.deleteRecords(sourceTopic, Object.fromEntries(HISTORY.map((count, index) => [index, count / 2])))
+  const defaults = { 'replication.factor': undefined }
+  const mirrorMaker = await migration.startMirrorMaker(`${sourceTopic}.*`, { ...defaults, ...properties })
+  // With auto.offset.reset=latest, only a new record shows that MirrorMaker has begun to read a partition.
+  await eventually(async () => {
+    await here.describe(topic).catch(cause => Promise.reject(new Error(mirrorMaker.output.slice(-3000), { cause })))
+    await append(migration, each(1))
+    ok((await endsOf(here, topic)).every(end => end > 0))
+  }, WAIT)
+  const firsts = Object.values(await here.consume(topic, { content: true })).map(({ records }) =>
+    Number(records[0]?.[7]),
   )
-  await eventually(async () => equal(await endOf(here, 'orders'), 800), WAIT)
-  const links = await cli(`import mirror-maker ${mirrorMaker.file}`)
+  const ends = await endsOf(there, sourceTopic)
+  await append(
+    migration,
+    firsts.map((first, partition) => first + TWINS.from - (ends[partition] ?? 0)),
+  )
+  const twins = Array(TWINS.to - TWINS.from).fill({ value: 'twin', timestamp: Date.now() })
+  for (const partition of PARTITIONS) await there.produce(sourceTopic, { partition, records: twins, idempotent: false })
+  await append(migration, each(COPIED - TWINS.to))
+  await eventually(async () => deepEqual(await endsOf(here, topic), each(COPIED)), WAIT)
   await mirrorMaker.close()
-  await there.produce('orders', { generate: { count: 50 } })
-  await there.deleteRecords('orders', { 0: 300 })
-  const commit = (group: string, offset: number) =>
-    here.call('admin-groups', { op: 'alter-offsets', group, offsets: { 'orders-0': offset } })
-  await Promise.all([commit('middle', 600), commit('at-end', 800), commit('slow', 40)])
+  return firsts
+}
 
-  await writeProperties(join(folder, 'admin.properties'), admin)
-  const atTarget = `--bootstrap-server ${here.bootstrap} --command-config ${folder}/admin.properties`
-  const record = (file: string) =>
-    `import record-offsets ${folder}/${file} --source-bootstrap-server ${source.bootstrap} ${atTarget}`
-  match(
-    await cli(record('first.json'), 3),
-    /orders has 100 records that the source has deleted.*"slow" has not read 60/,
-  )
-  await commit('slow', 100)
-  await cli(record('first.json'), 2)
-  match(await cli(record('offsets.json')), /Recorded 3 groups.* middle: repeats at most 0 records/)
-  const commitOffsets = `import commit-offsets ${folder}/offsets.json ${atTarget}`
-  match(await cli(commitOffsets, 3), /is still MirrorMaker's topic/)
+/** Steps 1 and 2. */
+async function importLinks({ run, folder }: Migration): Promise<string> {
+  const report = (await run(steps.import.replace(' >', ` --secrets-dir ${folder} >`))).replace(/\s+/g, ' ')
+  const secretFile = /option password of \S+ to (\S+) on every node/.exec(report)?.[1]
+  ok(secretFile, report)
+  await writeFile(secretFile, LINK_PASSWORD)
+  return report
+}
 
-  const node = await destination.startNode()
-  const url = `--url ${node.rest.origin}`
-  match(await cli(`apply -f - --dry-run ${url}`, 3, links), /cannot mirror orders/)
-  await here.deleteTopic('orders')
-  await eventually(() => cli(`apply -f - ${url}`, 0, links), WAIT)
-  await eventually(async () => equal(await endOf(here, 'orders'), 1050), WAIT)
-  await eventually(() => cli(commitOffsets), WAIT)
-  for (const [group, offset] of Object.entries({ middle: 800, 'at-end': 1000, slow: 300 }))
-    match(JSON.stringify(await here.call('admin-groups', { op: 'offsets', group })), new RegExp(`\\b${offset}\\b`))
-  match(await cli(commitOffsets), /middle: committed 0 offsets/)
+/** Step 3, for groups that have read only at the target. Also returns how many records each may repeat. */
+async function recordOffsets(migration: Migration, firsts: readonly number[]) {
+  const { sourceTopic, topic, prefix, run, runRefused } = migration
+  await append(migration, each(50))
+  const deletedBelow = firsts.map((first, partition) => [partition, first + (ONLY_AT_TARGET[partition] ?? 0)])
+  await site.there.deleteRecords(sourceTopic, Object.fromEntries(deletedBelow.slice(0, 1)))
+  const positions = new Map<string, number[]>()
+  const commit = async (name: string, ...atTarget: number[]) => {
+    const group = `${sourceTopic}-${name}`
+    const offsets = Object.fromEntries(atTarget.map((offset, partition) => [`${topic}-${partition}`, offset]))
+    const outcomes = await site.here.call<object>('admin-groups', { op: 'alter-offsets', group, offsets })
+    deepEqual(Object.values(outcomes), ['ok', 'ok', 'ok'])
+    positions.set(
+      group,
+      atTarget.map((offset, partition) => offset + (firsts[partition] ?? 0)),
+    )
+  }
+  await commit('middle', 600, 1, 350)
+  await commit('at-end', ...each(COPIED))
+  await commit('twins', TWINS.from + 2, TWINS.from, TWINS.to - 1)
+  await commit('slow', 40, 0, 20)
+  const record = prefix === '' ? steps.record : `${steps.record} --prefix ${prefix}`
+  const early = record.replace('offsets.json', 'early.json')
+  match(await runRefused(early, 3), /has 100 records that the source has deleted.*-slow" has not read 60/)
+  await commit('slow', 100, 0, 20)
+  match(await runRefused(early, 2), /it exists/)
+  const report = (await run(record)).replace(/\s+/g, ' ')
+  match(report, /Recorded 4 groups.*-middle: repeats at most 0 records/)
+  const repeats = new Map([...report.matchAll(/(\S+): repeats at most (\d+)/g)].map(([, id, n]) => [id, Number(n)]))
+  const listed = [...(report.split('mirrors replace:')[1] ?? '').matchAll(/ - (\S+)/g)].map(([, name]) => name)
+  deepEqual(listed, [topic])
+  return { positions, repeats }
+}
 
-  await there.call('admin-security', { op: 'create-acls', acls: allow('app', ['TOPIC', '*'], 'READ', 'WRITE') })
-  const filters = JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'topic' } }] })
-  await cli(`link update source --config acl.sync.enable=true --config acl.filters=${filters} ${url}`)
-  await eventually(async () => match(String(await aclsOf(here)), /__lockstep/), WAIT)
-  await cli(`mirror promote orders --link source --force --wait ${url}`)
-  const uninstall = `uninstall --force ${atTarget}`
-  match(await cli(uninstall, 1), /a node in client mode is running/)
+/** Steps 4 to 6. Each command refuses to run too early. */
+async function replaceTopic({ sourceTopic, topic, run, runRefused }: Migration, node: LockstepNode): Promise<void> {
+  await run(`export LOCKSTEP_URL=${node.rest.origin}`)
+  match(await runRefused(steps.commit, 3), /is still MirrorMaker's topic/)
+  match(await eventually(() => runRefused(previewApply, 3), WAIT), new RegExp(`cannot mirror \\S*${sourceTopic}`))
+  await run(steps.deleteTopics, { TOPIC: topic.replaceAll('.', '\\.') })
+  await eventually(() => run(steps.apply), WAIT)
+  await eventually(() => run(steps.commit), WAIT)
+  match(await run(steps.commit), /-middle: committed 0 offsets/)
+  await eventually(async () => deepEqual(await endsOf(site.here, topic), await endsOf(site.there, sourceTopic)), WAIT)
+}
+
+/** Runs a new member of the group until it has read the topic, and commits. Returns the offsets of each partition. */
+async function consume({ topic }: Migration, group: string): Promise<number[][]> {
+  const consumer = <Result>(op: string, args: object = {}) =>
+    site.application.call<Result>('consumer', { id: group, op, ...args })
+  const lastOffsets = Object.values(await site.here.consume(topic)).map(({ records }) => records.at(-1)?.[0])
+  const offsets = PARTITIONS.map((): number[] => [])
+  // A lost or invalid offset must fail the consumer, and not move it.
+  await consumer('open', { properties: { 'group.id': group, 'auto.offset.reset': 'none' } })
+  try {
+    await consumer('subscribe', { topics: [topic] })
+    await eventually(async () => {
+      for (const [name, offset] of await consumer<[string, number][]>('take'))
+        offsets[Number(name.slice(topic.length + 1))]?.push(offset)
+      const read = offsets.map(ofPartition => ofPartition.at(-1))
+      deepEqual(read, lastOffsets, `${group} is at ${read}: ${JSON.stringify(await consumer('state'))}`)
+    }, WAIT)
+    await consumer('commit')
+  } finally {
+    await consumer('close', { seconds: 10 })
+  }
+  return offsets
+}
+
+/** Step 7. */
+async function assertGroupsResume(migration: Migration, positions: Positions, repeats: ReadonlyMap<unknown, number>) {
+  const ends = await endsOf(site.there, migration.sourceTopic)
+  for (const [group, unreadFrom] of positions) {
+    const repeated = (await consume(migration, group)).map((offsets, partition) => {
+      const from = unreadFrom[partition] ?? 0
+      const unread = Array.from({ length: (ends[partition] ?? 0) - from }, (_, index) => from + index)
+      deepEqual(offsets.slice(-unread.length), unread, `${group} has skipped records of partition ${partition}`)
+      return offsets.length - unread.length
+    })
+    // Only equal records leave a doubt about a position.
+    equal(sum(repeated) > 0, group.endsWith('twins'), `${group} has repeated ${repeated}`)
+    ok(sum(repeated) <= (repeats.get(group) ?? -1), `${group} has repeated ${repeated}, not ${repeats.get(group)}`)
+  }
+}
+
+interface Arrival {
+  readonly node: LockstepNode
+  /** The target after MirrorMaker has stopped, and before the first node has started. */
+  readonly baseline: Inventory
+  readonly report: string
+  readonly firsts: readonly number[]
+}
+
+/** All steps of the move from MirrorMaker. */
+async function arrive(
+  migration: Migration,
+  properties: Readonly<Record<string, string | undefined>>,
+  startNode: () => Promise<LockstepNode>,
+): Promise<Arrival> {
+  const firsts = await runMirrorMaker(migration, properties)
+  const report = await importLinks(migration)
+  const { positions, repeats } = await recordOffsets(migration, firsts)
+  const baseline = await eventually(() => inventoryOf(site.here, migration.adminProperties), WAIT)
+  deepEqual(baseline.topics[migration.topic]?.replicaCounts, each(2))
+  const node = await startNode()
+  await replaceTopic(migration, node)
+  await assertGroupsResume(migration, positions, repeats)
+  const contentOf = async (side: TopicSide, topic: string) =>
+    Object.values(await side.consume(topic)).map(({ records }) => records)
+  deepEqual(await contentOf(site.here, migration.topic), await contentOf(site.there, migration.sourceTopic))
+  return { node, baseline, report, firsts }
+}
+
+const produceOne = ({ topic }: Migration, partition: number) =>
+  site.application.produce(topic, { partition, records: [{ value: 'moved' }] })
+
+async function permitBlock({ run }: Migration): Promise<void> {
+  await run(steps.grantAlter)
+  await eventually(() => run(steps.checkBlock), WAIT)
+}
+
+async function finish({ run }: Migration, grants: readonly string[]): Promise<void> {
+  await run(`${steps.status}\n${steps.review}\n${steps.deleteLink}\n${removalOf(grants.join('\n'))}`)
+  await eventually(async () => doesNotMatch(String(await aclsOf(site.there)), /User:link/), WAIT)
+}
+
+/** The target is as MirrorMaker left it, and a group that has moved reads exactly what is new. */
+async function assertClean(migration: Migration, expected: Inventory): Promise<void> {
+  const { sourceTopic, adminProperties, run } = migration
+  await eventually(async () => deepEqual(await inventoryOf(site.here, adminProperties), expected), WAIT)
+  deepEqual([expected.brokers, expected.underReplicated], [[1, 2], []])
+  doesNotMatch(JSON.stringify(expected), /lockstep/i)
+  match(await run(uninstall), /nothing of Lockstep to remove/)
+  const offsets = []
+  for (const partition of PARTITIONS) offsets.push([(await produceOne(migration, partition)).first[partition]])
+  deepEqual(await consume(migration, `${sourceTopic}-middle`), offsets)
+}
+
+function migrationTest(name: string, sourceTopic: string, prefix: string, body: (it: Migration) => Promise<void>) {
+  test(name, { skip }, async t => {
+    const own = new Opened()
+    t.after(() => own.close())
+    const operator = await site.openOperator(own)
+    await body({ ...operator, sourceTopic, prefix, topic: prefix + sourceTopic }).catch(async cause => {
+      const logs = operator.nodes.map(({ output }) => output.slice(-5000))
+      throw new Error([...(await aclsOf(site.here)), ...logs].join('\n---\n'), { cause })
+    })
+  })
+}
+
+/** Enables forwarding with one node, and returns the standby that ends the risk. */
+async function forwardWithStandby(migration: Migration, first: LockstepNode): Promise<LockstepNode> {
+  const link = async () => JSON.stringify(await first.rest.call('GET', `/links/${LINK}`))
+  doesNotMatch(await link(), /FORWARDING_AT_RISK/)
+  match(await migration.run(steps.forward), /has\s+no\s+standby\s+node/)
+  await eventually(async () => match(await link(), /FORWARDING_AT_RISK.*no standby node/), WAIT)
+  await eventually(async () => deepEqual(await aclsOf(site.here), []), WAIT)
+  const standby = await migration.startJoinedNode(1002)
+  await eventually(async () => doesNotMatch(await link(), /FORWARDING_AT_RISK/), WAIT)
+  await eventually(async () => {
+    for (const { isr } of (await site.here.describe(migration.topic)).partitions)
+      deepEqual(isr.toSorted(), [1, 1001, 1002, 2])
+  }, WAIT)
+  return standby
+}
+
+/** A moved application creates a topic that the link's filters include. */
+async function assertOwnTopicIsReported({ topic, run }: Migration): Promise<void> {
+  const own = `${topic}-returns`
+  await site.application.createTopic(own, { assignments: [[1]] })
+  const warning = new RegExp(`forwarding WARNING .*${own}:? The topic exists only at the destination`)
+  await eventually(async () => match((await run(steps.checkMoved)).replace(/\s+/g, ' '), warning), WAIT)
+  await site.application.deleteTopic(own)
+}
+
+migrationTest('joined mode, from the default policy and the latest offset', 'orders', `${LINK}.`, async migration => {
+  const { topic, sourceTopic, adminProperties, run, runRefused } = migration
+  const properties = { 'replication.policy.class': undefined, 'source.consumer.auto.offset.reset': 'latest' }
+  const { node, baseline, report, firsts } = await arrive(migration, properties, () => migration.startJoinedNode(1001))
+  for (const [partition, count] of HISTORY.entries()) ok((firsts[partition] ?? -1) >= count, 'it copied the history')
+  match(report, /Warning: \S+ Mirrors start at the earliest offset/)
+  await rejects(site.application.produce(topic, { records: [{ value: 'early' }], idempotent: false }), /Authorization/)
+
+  const standby = await forwardWithStandby(migration, node)
+  const [end] = await endsOf(site.there, sourceTopic)
+  await append(migration, [0, 1, 1])
+  deepEqual((await produceOne(migration, 0)).first, { 0: end })
+  await assertOwnTopicIsReported(migration)
+  await permitBlock(migration)
+  await run(steps.cutoverLive)
+  equal(sum((await consume(migration, `${sourceTopic}-middle`)).map(({ length }) => length)), 3)
+  await finish(migration, [steps.grantAll, steps.forward, steps.grantAlter])
+
+  await run(drain, { NODE: '1002' })
+  await eventually(async () => match(await run(listNodes), /^ *1002 +\S+ +\S+ +\S+ +0 /m), WAIT)
+  // The drain is recorded as a broker config, which must go with the node.
+  const { brokerConfigs } = await eventually(() => inventoryOf(site.here, adminProperties), WAIT)
+  match(String(Object.keys(brokerConfigs)), /1002/)
+  await standby.stop()
+  await eventually(() => run(steps.unregister, { NODE: '1002' }), WAIT)
+  match(await runRefused(drain, 1, { NODE: '1001' }), /stop it, and run lockstep uninstall/)
+  match(await runRefused(uninstall, 1), /node 1001 is running/)
   await node.stop()
-  match(await cli(uninstall, 1), /has these links: source/)
-  await node.start()
-  await eventually(() => cli(`link delete source --force ${url}`), WAIT)
-  await node.stop()
-  match(await cli(`uninstall --dry-run ${atTarget}`), /would remove: - Group __lockstep_nodes - ACL .* - Topic/)
-  await cli(uninstall)
-  await eventually(
-    async () => deepEqual([await ownTopicsOf(here), await aclsOf(here)], [[], await aclsOf(there)]),
-    WAIT,
-  )
-  match(await cli(uninstall), /nothing of Lockstep to remove/)
-  await destination.application.produce('orders', { generate: { count: 1 } })
+  deepEqual(await registeredBrokers(site.here, adminProperties), [1, 2, 1001])
+  match(await run(steps.uninstall), /Removed:\s+- The registration of node 1001\s+- Topic __lockstep_/)
+  await assertClean(migration, baseline)
 })
 
-test('the last joined node leaves no trace', { skip }, async t => {
-  const fixture = await openedFor(t).add(startJoinedFixture({ version, brokers: 1 }))
-  const { here, there, cluster } = fixture
-  const node = await fixture.join({ nodeId: 1001 })
-  const url = `--url ${node.rest.origin}`
-  const link = await eventually(() => fixture.link(node), WAIT)
-  await there.createTopic('orders')
-  await there.produce('orders', { generate: { count: 10 } })
-  await link.mirror('orders')
-  await cli(`mirror promote orders --link ${link.name} --force --wait ${url}`)
-  await cli(`link delete ${link.name} --force ${url}`)
-  match(await cli(`node drain 1001 --force ${url}`, 1), /stop it, and run lockstep uninstall/)
-  const uninstall = `uninstall --force --bootstrap-server ${cluster.bootstrap}`
-  match(await cli(uninstall, 1), /node 1001 is running/)
-  const endpoints = async () => {
-    const args = ['list-endpoints', '--bootstrap-server', cluster.bootstrap, '--include-fenced-brokers']
-    return (await here.driver.call<{ out: string }>('run-tool', { tool: 'org.apache.kafka.tools.ClusterTool', args }))
-      .out
-  }
+migrationTest('client mode, from the identity policy', 'payments', '', async migration => {
+  const { here, there } = site
+  const { run, runRefused } = migration
+  const { node, baseline, firsts } = await arrive(migration, {}, migration.startClientNode)
+  deepEqual(firsts, [200, 50, 0])
+
+  // An ACL on all topics would lock the node out of its own topics, so it grants itself access.
+  await there.call('admin-security', { op: 'create-acls', acls: allow('app', ['TOPIC', '*'], 'READ', 'WRITE') })
+  const filters = JSON.stringify({ aclFilters: [{ accessFilter: { principal: 'User:app' } }] })
+  await run(`lockstep link update ${LINK} --config acl.sync.enable=true --config 'acl.filters=${filters}'`)
+  await eventually(async () => match(String(await aclsOf(here)), /(?=.*__lockstep).*User:app/), WAIT)
+  await eventually(() => run(quotedIn(MIGRATION, '3. Check readiness')), WAIT)
+  await permitBlock(migration)
+  match(await run(steps.cutover), /Restart\s+the\s+clients/)
+
+  match(await runRefused(uninstall, 1), /a node in client mode is running/)
   await node.stop()
-  match(await endpoints(), /^1001 /m)
-  match(await cli(uninstall), /Removed: - The registration of node 1001 - Topic __lockstep_/)
-  await eventually(
-    async () => deepEqual([await ownTopicsOf(here), /^1001 /m.test(await endpoints())], [[], false]),
-    WAIT,
-  )
-  equal((await here.produce('orders', { generate: { count: 1 } })).first[0], 10)
+  match(await runRefused(uninstall, 1), /has these links: source/)
+  await node.start()
+  await eventually(() => run(steps.review), WAIT)
+  await finish(migration, [steps.grantAll, steps.grantAlter])
+  await node.stop()
+  const output = (await run(steps.uninstall)).replace(/\s+/g, ' ')
+  match(output, /would remove: - Group __lockstep_nodes - ACL .* - Topic .*Removed:/)
+  const synced = (await aclsOf(there)).filter(acl => acl.includes('User:app'))
+  equal(synced.length, 2)
+  await assertClean(migration, { ...baseline, acls: [...baseline.acls, ...synced].toSorted() })
 })

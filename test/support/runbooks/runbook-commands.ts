@@ -11,6 +11,7 @@ export type Names = Readonly<Record<string, string | readonly string[]>>
 const KAFKA_TOOLS: Readonly<Record<string, string>> = {
   'kafka-configs': 'kafka.admin.ConfigCommand',
   'kafka-acls': 'org.apache.kafka.tools.AclCommand',
+  'kafka-topics': 'org.apache.kafka.tools.TopicCommand',
 }
 
 function sectionOf(file: string, heading: string): { text: string; blocks: string[] } {
@@ -36,6 +37,15 @@ export function quotedIn(file: string, heading: string): string {
   ok(commands, `${file} quotes no command under "${heading}"`)
   return commands.join('\n')
 }
+
+/** The commands that undo the `--add` commands, last first. */
+export const removalOf = (commands: string): string =>
+  commands
+    .split('\n')
+    .filter(line => line.includes('--add '))
+    .map(line => line.replace('--add ', '--remove --force '))
+    .reverse()
+    .join('\n')
 
 export function withNames(text: string, names: Names): string[] {
   let lines = text.split('\n').map(line => line.trim())
