@@ -278,3 +278,10 @@ test('properties of the connection reach the source as they are set', () => {
   const bounded = parse({ ...configs, 'mirror.max.bytes.per.second': '5' }).configs
   deepEqual(connectionSettings(bounded, link), settings)
 })
+
+test('a property that the record of a link cannot store is refused', () => {
+  const aclFilters = Array.from({ length: 600 }, (_, index) => ({
+    resourceFilter: { resourceType: 'topic', name: `shop.orders.${index}` },
+  }))
+  refused({ 'acl.filters': JSON.stringify({ aclFilters }) }, 'LINK_CONFIG_INVALID', /takes \d+ bytes \(limit 32767\)/)
+})

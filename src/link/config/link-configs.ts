@@ -12,7 +12,7 @@ import { isSealed, type SecretBox } from '../ports/index.ts'
 import { configWarnings } from './config-warnings.ts'
 import { type LinkConfigKey, linkConfigKeys, linkConfigRows } from './link-config-rows.ts'
 import { linkSchema } from './link-schema.ts'
-import { includesType, parseNameFilters } from './name-filters.ts'
+import { includesType, parseNameFilters, TEXT_BYTES_MAX } from './name-filters.ts'
 import { schemaSyncConflict, schemaSyncWarnings } from './schema-config-rows.ts'
 import { impossibleDayProblem, START_KEY, startWarnings, withZone } from './start-offset-spec.ts'
 import { isInbound, tunnelConflict } from './tunnel-configs.ts'
@@ -113,9 +113,13 @@ function storedValue(given: GivenProperty<LinkConfigKey>, secrets: SecretBox | u
     if (problem !== undefined) throw linkSchema.invalid({ key: name, problem })
     return withZone(value)
   }
-  if (!linkConfigRows[key].sensitive || isSealed(value)) return value
-  if (secrets) return secrets.seal(key, value)
-  throw linkSchema.unsupported({ key, value: '(hidden)', reason: 'this node cannot store secrets' })
+  const stored = !linkConfigRows[key].sensitive || isSealed(value) ? value : secrets?.seal(key, value)
+  if (stored === undefined)
+    throw linkSchema.unsupported({ key, value: '(hidden)', reason: 'this node cannot store secrets' })
+  const bytes = Buffer.byteLength(stored)
+  if (bytes <= TEXT_BYTES_MAX) return stored
+  const remedy = key.startsWith('ssl.') ? 'Put it in a file on the nodes, and refer to that' : 'Shorten it'
+  throw linkSchema.invalid({ key: name, problem: `takes ${bytes} bytes (limit ${TEXT_BYTES_MAX}). ${remedy}` })
 }
 
 function misusedPrefix(overrides: ReadonlyMap<string, string>): { key: string; problem: string } | undefined {

@@ -20,7 +20,7 @@ export type FilterKind = 'topicFilters' | 'groupFilters' | 'subjectFilters'
 /** Every name is matched against every expression on the event loop. */
 const REGEX_FILTERS_MAX = 100
 /** The state record of a link stores each property as a string of Kafka's protocol. */
-const TEXT_BYTES_MAX = 32_767
+export const TEXT_BYTES_MAX = 32_767
 
 /** True if a filter includes the name and none excludes it. */
 export function isSelected(filters: readonly NameFilter[], name: string): boolean {
