@@ -13,7 +13,12 @@ import { javaProperties } from '../../support/clients/client-security.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ForwardingLoad, readNumbered } from '../../support/forwarding/forwarding-load.ts'
-import { type ForwardingSite, startForwardingSite } from '../../support/forwarding/forwarding-site.ts'
+import {
+  aclSyncOf,
+  type ForwardingSite,
+  SIDE_PREFIX,
+  startForwardingSite,
+} from '../../support/forwarding/forwarding-site.ts'
 import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { installedPackage } from '../../support/installed-package.ts'
 import { siteDefaults } from '../../support/kafka/cluster.ts'
@@ -32,7 +37,10 @@ const GUARDED = 'guarded'
 const ABANDONED = 'abandoned'
 const LOADED = [MIGRATED, FAILED_OVER]
 const TOPICS = [...LOADED, GUARDED, ABANDONED]
-const DENY: Acl = ['TOPIC', GUARDED, 'LITERAL', 'User:*', '*', 'WRITE', 'DENY']
+/** This mirror is created while the link forwards. */
+const LATE = `${SIDE_PREFIX}late`
+const FORWARDING_KEY = 'mirror.produce.forwarding.enable'
+const denyOf = (topic: string): Acl => ['TOPIC', topic, 'LITERAL', 'User:*', '*', 'WRITE', 'DENY']
 const ONE_RECORD = { partition: 0, records: [{ key: 'single', value: '0' }] }
 /** The source's producer ids could collide with the destination's, and would then get reset markers. */
 const DIRECT_RECORD = { ...ONE_RECORD, idempotent: false }
@@ -157,7 +165,7 @@ async function leadingNode(topic: string) {
 proof('a mirror rejects producers until its link forwards, and then has no fence ACL', async () => {
   await inSync(site.here, 5)
   await rejects(site.application.produce(GUARDED, { ...ONE_RECORD, idempotent: false }), /Authorization/)
-  await site.link.alter({ 'mirror.produce.forwarding.enable': 'true' })
+  await site.link.alter({ [FORWARDING_KEY]: 'true' })
   await eventually(async () => {
     for (const topic of TOPICS) {
       const acls = await aclsOn(topic)
@@ -175,8 +183,79 @@ proof("the intended size limit and an operator's DENY apply, and transactions ar
   await rejects(ofSize(2_000_000), /RecordTooLarge/)
   const transaction = { id: 'early', end: 'commit' } as const
   await rejects(here.produce(GUARDED, { ...ONE_RECORD, transaction }), /Transactions are not forwarded.*promoted/)
-  await grant(cluster, here, [DENY])
+  await grant(cluster, here, [denyOf(GUARDED)])
   await eventually(() => rejects(application.produce(GUARDED, ONE_RECORD), /TopicAuthorization/))
+})
+
+proof("a promote removes the fence's DENY, and keeps an operator's under either fence", async () => {
+  const { cluster, source, here, there, visitor, nodes } = site
+  /** A name says where the operator's DENY comes from, and when the mirror is promoted. */
+  const named = (stage: string, ...origins: string[]) => origins.map(origin => `${SIDE_PREFIX}${origin}-${stage}`)
+  const beforeForwarding = named('before', 'synced', 'earlier', 'none')
+  const whileForwarding = named('while', 'synced', 'earlier', 'added', 'none')
+  const afterForwarding = named('after', 'synced', 'earlier', 'added', 'none')
+  const all = [...beforeForwarding, ...whileForwarding, ...afterForwarding]
+  const withOrigin = (...origins: string[]) => all.filter(topic => origins.some(name => topic.includes(`-${name}-`)))
+  const assertDenied = (expected: readonly string[]) =>
+    eventually(async () => {
+      const acls = await here.call<string[]>('admin-security', { op: 'acls', filter: [] })
+      const denied = all.filter(topic => acls.some(acl => acl.includes(`name=${topic},`) && acl.includes('DENY')))
+      deepEqual(denied.toSorted(), expected.toSorted())
+    })
+  await there.call('create-topics', { topics: all.map(name => ({ name })) })
+  await grant(source, there, withOrigin('synced').map(denyOf))
+  await grant(cluster, here, withOrigin('earlier').map(denyOf))
+  const link = await site.addLink('denies', {})
+  const promote = async (topics: readonly string[]) => {
+    await eventually(() => link.must('promote?validate_only=true', topics), { intervalMs: 500 })
+    await link.must('promote', topics)
+    for (const topic of topics) await link.waitForStatus(topic, 'STOPPED')
+  }
+  await Promise.all(all.map(topic => eventually(() => link.mirror(topic), { intervalMs: 500 })))
+  await assertDenied(all)
+  // The sync finds an equal ACL at the destination, which is the fence's.
+  await link.alter(aclSyncOf('User:*'))
+  await eventually(async () => {
+    const synced = JSON.stringify(await nodes[0].rest.call('GET', `/links/${link.name}/acls`))
+    for (const topic of withOrigin('synced')) ok(synced.includes(topic), synced)
+  })
+  await promote(beforeForwarding)
+
+  await link.alter({ [FORWARDING_KEY]: 'true' })
+  await assertDenied(withOrigin('synced', 'earlier'))
+  await grant(cluster, here, withOrigin('added').map(denyOf))
+  await promote(whileForwarding)
+
+  const operators = withOrigin('synced', 'earlier', 'added')
+  await link.alter({ [FORWARDING_KEY]: 'false' })
+  await assertDenied([...operators, ...named('after', 'none')])
+  await promote(afterForwarding)
+
+  await nodes[0].rest.call('DELETE', `/links/${link.name}`)
+  await assertDenied(operators)
+  for (const topic of operators) await rejects(visitor.produce(topic, DIRECT_RECORD), /TopicAuthorization/)
+  for (const topic of withOrigin('none')) deepEqual((await visitor.produce(topic, DIRECT_RECORD)).first, { 0: 0 })
+  await here.call('admin-topics', { op: 'delete', topics: all })
+  await there.call('admin-topics', { op: 'delete', topics: all })
+})
+
+proof('producers that wait for a topic get no error when its mirror is created', async () => {
+  const { here, there, visitor, link } = site
+  const ids = Array.from({ length: 8 }, (_, index) => `waiting-${index}`)
+  // They ask for metadata so often that they write as soon as a broker knows the topic.
+  const properties = { 'retry.backoff.ms': '20', 'retry.backoff.max.ms': '20', 'linger.ms': '0' }
+  for (const id of ids) await visitor.call('producer', { id, op: 'open', properties })
+  for (const id of ids) await visitor.call('producer', { id, op: 'partitions', topic: MIGRATED })
+  const send = (id: string) =>
+    visitor.call<unknown[]>('producer', { id, op: 'send', topic: LATE, records: [{ key: id, value: '0' }] })
+  const create = () => there.createTopic(LATE).then(() => eventually(() => link.mirror(LATE), { intervalMs: 500 }))
+  const [outcomes] = await Promise.all([Promise.all(ids.map(send)), create()])
+  for (const id of ids) await visitor.call('producer', { id, op: 'close' })
+  for (const side of [there, here]) {
+    const [records = []] = await readNumbered(side, LATE)
+    const stored = ids.map(id => records.filter(({ name }) => name === id).map(({ offset }) => [0, offset]))
+    deepEqual(outcomes, stored)
+  }
 })
 
 proof('every client writes through the mirrors, beside a producer at the source', async () => {
@@ -238,6 +317,43 @@ proof('a cutover that is rolled back resumes forwarding', async () => {
   await cutoverIn('ROLLED_BACK')
   await load.check()
   equal((await site.link.describe(MIGRATED)).mirror_status, 'ACTIVE')
+})
+
+proof('a cutover that waits for an open transaction holds no producer, and rolls back at its timeout', async () => {
+  const { here, there, link } = site
+  const producer = (op: string, args: object = {}) => there.call('producer', { id: 'open-at-source', op, ...args })
+  await producer('open', { properties: { 'transactional.id': 'open-at-source', 'transaction.timeout.ms': '600000' } })
+  await producer('init')
+  await producer('begin')
+  const request = { mirror_topic_names: [MIGRATED, LATE], block_writes: true, quiet_period_ms: 1000 }
+  // The readiness check refuses a transaction that has been idle for longer than the timeout.
+  const begin = (timeoutMs: number) =>
+    eventually(async () => {
+      await producer('send', { topic: LATE, ...ONE_RECORD })
+      await cutover('POST', { ...request, timeout_ms: timeoutMs })
+    })
+  const assertWaits = async () => {
+    const { state, waiting_for: blocker } = await cutover('GET')
+    match(`${state}: ${blocker}`, /^PREPARING: .*late-0 has an open transaction/)
+  }
+  await begin(600_000)
+  await eventually(assertWaits)
+  await load.progress()
+  await here.produce(LATE, ONE_RECORD)
+  await assertWaits()
+  await cutover('DELETE')
+  await cutoverIn('ROLLED_BACK')
+
+  await begin(8000)
+  match(
+    (await cutoverIn('ROLLED_BACK')).rollback_reason ?? '',
+    /^It timed out in PREPARING: .*late-0 has an open transaction/,
+  )
+  await producer('abort')
+  await producer('close')
+  await load.check()
+  for (const topic of request.mirror_topic_names) equal((await link.describe(topic)).mirror_status, 'ACTIVE')
+  await site.nodes[0].rest.call('DELETE', `/topics/${LATE}`)
 })
 
 proof('the producers run through a cutover, and the topic gets its configs back', async () => {

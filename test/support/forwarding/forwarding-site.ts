@@ -28,12 +28,18 @@ export interface ForwardingSite {
   readonly nodes: readonly [LockstepNode, LockstepNode]
   /** Through the first node. It syncs the ACLs of `app`, and does not forward yet. */
   readonly link: MirrorLink
+  /** Creates a further link to the source, without syncs. */
+  readonly addLink: (name: string, configs: Readonly<Record<string, string>>) => Promise<MirrorLink>
   /** The destination and the source, through a super user. */
   readonly here: TopicSide
   readonly there: TopicSide
   /** The destination, through the user `app`. */
   readonly application: TopicSide
+  /** The destination, through the user `peer`. It may write the topics whose names start with `SIDE_PREFIX`. */
+  readonly visitor: TopicSide
 }
+
+export const SIDE_PREFIX = 'side-'
 
 const OF_LINK = [
   ...allow('peer', ['TOPIC', '*'], 'READ', 'WRITE', 'DESCRIBE_CONFIGS'),
@@ -55,10 +61,10 @@ export async function startForwardingSite(opened: Opened, topics: readonly strin
     KafkaCluster.start({ version: '4.3.1', brokers: { combined: 1, more: 1 }, properties: secured }),
     JavaDriver.start({ version: '4.3.1' }),
   ])
-  const sideOf = (of: KafkaCluster, user: 'admin' | 'app') =>
+  const sideOf = (of: KafkaCluster, user: 'admin' | 'app' | 'peer') =>
     new TopicSide(driver, { bootstrap: of.bootstrap, dataDirectory: of.node(1).dataDirectory, auth: authOf(user) })
   const [here, there] = [sideOf(cluster, 'admin'), sideOf(source, 'admin')]
-  await grant(cluster, here, PERMISSIONS)
+  await grant(cluster, here, [...PERMISSIONS, ...allow('peer', ['TOPIC', SIDE_PREFIX, 'PREFIXED'], 'WRITE')])
   await grant(source, there, [...OF_LINK, ...topics.flatMap(topic => allow('app', ['TOPIC', topic], 'WRITE'))])
   const assignments = Array.from({ length: PARTITIONS }, (_, partition) => (partition % 2 === 0 ? [2, 1] : [1, 2]))
   for (const topic of topics) await there.createTopic(topic, { assignments })
@@ -71,15 +77,20 @@ export async function startForwardingSite(opened: Opened, topics: readonly strin
   }
   const joinAs = (nodeId: number) => startJoinedNode(cluster, { nodeId, root, properties })
   const nodes = await opened.all<[LockstepNode, LockstepNode]>([joinAs(1001), joinAs(1002)])
-  const configs = {
-    ...LINK_CONFIGS,
-    ...javaProperties(authOf('peer')),
-    'acl.sync.enable': 'true',
-    'acl.sync.ms': '1000',
-    'acl.filters': JSON.stringify({ aclFilters: [{ accessFilter: { principal: 'User:app' } }] }),
+  const addLink: ForwardingSite['addLink'] = (name, more) => {
+    const configs = { ...LINK_CONFIGS, ...javaProperties(authOf('peer')), ...more }
+    const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs }
+    return eventually(() => MirrorLink.create(nodes[0], name, remote), { intervalMs: 500 })
   }
-  const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs }
-  const link = await eventually(() => MirrorLink.create(nodes[0], 'old', remote), { intervalMs: 500 })
+  const link = await addLink('old', aclSyncOf('User:app'))
   for (const topic of topics) await link.mirror(topic)
-  return { cluster, source, nodes, link, here, there, application: sideOf(cluster, 'app') }
+  const [application, visitor] = [sideOf(cluster, 'app'), sideOf(cluster, 'peer')]
+  return { cluster, source, nodes, link, addLink, here, there, application, visitor }
 }
+
+/** The properties of a link that syncs the ACLs of one principal. */
+export const aclSyncOf = (principal: string): Record<string, string> => ({
+  'acl.sync.enable': 'true',
+  'acl.sync.ms': '1000',
+  'acl.filters': JSON.stringify({ aclFilters: [{ accessFilter: { principal } }] }),
+})
