@@ -190,6 +190,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       ? undefined
       : topicId => appender.acceptFillers(topicId, cache.requireTopic(topicId).partitions),
     acls: () => fence.acls.intended(),
+    refreshAcls: () => fence.acls.refresh(),
     hasLogin: user => cache.facts.scramUsers.has(user),
     createTopic: (request, how) => admin.create(request, how),
     createPartitions: (topicId, count) => admin.grow(topicId, count),

@@ -90,6 +90,8 @@ export interface Destination {
   /** Undefined if the cluster has no share groups (KIP-932). Their offsets are start offsets, without metadata. */
   readonly shareGroups: DestinationGroups | undefined
   acls(): ClusterAcls
+  /** Makes `acls` current. Absent if it follows the cluster's metadata log. */
+  refreshAcls?(): Promise<void>
   /** True if the user has SCRAM credentials in this cluster. */
   hasLogin(user: string): boolean
 }

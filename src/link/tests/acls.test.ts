@@ -25,8 +25,7 @@ const acl = (principal: string, resourceName: string, more: Partial<AclBinding> 
   ...more,
 })
 
-async function linked(filters: string, names = ['west']): Promise<EngineFixture> {
-  const fixture = new EngineFixture()
+async function linked(filters: string, names = ['west'], fixture = new EngineFixture()): Promise<EngineFixture> {
   await fixture.start()
   for (const name of names) {
     const configs = { 'acl.sync.enable': 'true', 'acl.filters': filters }
@@ -70,6 +69,31 @@ test('what is missing is created, what this link created goes with the source, w
   await round(fixture)
   deepEqual(here(fixture), ['User:local orders', 'User:both orders'])
   deepEqual(fixture.engine.listOwnedAcls('west'), [])
+  await fixture.engine.stop()
+})
+
+test("an operator's ACL that a polled list still lacks is not taken for the link's own", async () => {
+  const fixture = new EngineFixture()
+  const { cluster } = fixture
+  const destinationOf = cluster.destination.bind(cluster)
+  let [polled, refreshes] = [cluster.acls, 0]
+  cluster.destination = process => ({
+    ...destinationOf(process),
+    acls: () => polled,
+    async refreshAcls() {
+      polled = cluster.acls
+      refreshes++
+    },
+  })
+  await linked(everything, ['west'], fixture)
+  cluster.changeAcls(() => [acl('User:both', 'orders')])
+  atSource(fixture, acl('User:both', 'orders'))
+  await round(fixture)
+  await round(fixture)
+  atSource(fixture)
+  await round(fixture)
+  deepEqual(here(fixture), ['User:both orders'])
+  equal(refreshes, 1, 'only a round that finds an entry missing reads the list again')
   await fixture.engine.stop()
 })
 

@@ -159,20 +159,28 @@ export class ClusterCache {
   }
 
   async poll(): Promise<void> {
-    const { client, clock } = this.#options
+    const { clock } = this.#options
     const remembered = this.#remembered.keys().flatMap(topicId => this.#rememberedTopic(topicId as Uuid) ?? [])
     await this.topics.poll(remembered)
     const reconfigured = await this.configs.poll(this.topics.all())
-    const haveAclsChanged = await this.acls.poll()
-    if (haveAclsChanged) this.#facts = { ...this.#facts, ...(await sendToAny(client, readClusterPermissions)) }
-    const disturbed = haveAclsChanged ? remembered.map(({ topicId }) => topicId) : reconfigured
-    if (disturbed.length > 0) this.#listener?.onDisturbed(disturbed)
+    const haveAclsChanged = await this.pollAcls()
+    if (!haveAclsChanged && reconfigured.length > 0) this.#listener?.onDisturbed(reconfigured)
     this.#polledAtMs = clock.monotonicMs()
     if (this.#polledAtMs - this.#factsAtMs >= FACTS_MS) {
       this.#facts = await readClusterFacts(this.#options)
       this.#factsAtMs = clock.monotonicMs()
     }
     await Promise.all(remembered.filter(({ topicId }) => this.topics.isDeleted(topicId)).map(this.#forget))
+  }
+
+  /** Resolves to true if the ACLs have changed. That disturbs every remembered topic. */
+  async pollAcls(): Promise<boolean> {
+    if (!(await this.acls.poll())) return false
+    const permissions = await sendToAny(this.#options.client, readClusterPermissions)
+    this.#facts = { ...this.#facts, ...permissions }
+    const disturbed = this.#remembered.keys() as Uuid[]
+    if (disturbed.length > 0) this.#listener?.onDisturbed(disturbed)
+    return true
   }
 
   readonly #forget = async (topic: DestinationTopic): Promise<void> => {

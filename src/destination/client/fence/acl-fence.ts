@@ -32,7 +32,7 @@ import { KeptAccess } from './kept-access.ts'
 import { WithheldGrants } from './withheld-grants.ts'
 
 export interface AclFenceOptions {
-  readonly cache: Pick<ClusterCache, 'acls' | 'facts' | 'topics'>
+  readonly cache: Pick<ClusterCache, 'acls' | 'facts' | 'topics' | 'pollAcls'>
   readonly store: Store
   /** The link's principal, if the operator has named it. */
   readonly principal: string | undefined
@@ -128,6 +128,11 @@ export class AclFence {
   /** True if the nodes create the ACLs that they lack on a mirror. */
   get grantsItself(): boolean {
     return this.#mayAlterAcls && this.#defaults.grantee !== undefined
+  }
+
+  /** Makes `intended` current. It waits in the queue, because the cache discards a poll that overlaps a change. */
+  async refresh(): Promise<void> {
+    await this.#queue.run(() => this.#options.cache.pollAcls())
   }
 
   /** The ACLs as they will be without mirrors. ACL sync then adopts an entry of the fence that the source has too. */

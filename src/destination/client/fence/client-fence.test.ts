@@ -197,6 +197,18 @@ test('a poll reports external changes, and the fence reverts them', async t => {
   ok(!bench.allows('late', 'WRITE', 'orders'))
 })
 
+test("a refresh shows an operator's new ACL before the next poll, and the fence learns of it", async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const topicId = await createMirror(destination, 'orders')
+  const disturbed: Uuid[] = []
+  destination.fence?.onDisturbed(topicIds => disturbed.push(...topicIds))
+  await bench.node.controller.acls.createAcls([allow('late', '*')])
+  await destination.refreshAcls?.()
+  match(JSON.stringify(destination.acls()), /User:late/)
+  deepEqual(disturbed, [topicId])
+})
+
 test('a node that loses its lease sends none of the changes that it has queued', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()

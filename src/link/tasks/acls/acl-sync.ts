@@ -4,7 +4,7 @@ import { isCidr } from '../../../core/cidr.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import { aclText, formatAcl } from '../../ports/acl-names.ts'
-import type { AclBinding, SourceCluster } from '../../ports/index.ts'
+import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
@@ -33,11 +33,11 @@ export interface AclSyncParts
 const atOnce = 1000
 
 export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[]> {
-  const { source, destination, filters, signal } = parts
+  const { source, filters, signal } = parts
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
-  const here = destination.acls()
+  const here = await destinationAcls(parts, there.acls)
   if (here.kind === 'security-disabled')
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const blocks = parts.desired.link(parts.linkId)?.cutover?.blocks
@@ -50,6 +50,21 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
     access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
   })
+}
+
+/**
+ * The link owns an entry that it finds missing. In an outdated list, that could be one that the operator has just
+ * created, and the link would delete it together with the source's.
+ */
+async function destinationAcls(
+  { destination, filters }: AclSyncParts,
+  atSource: readonly AclBinding[],
+): Promise<ClusterAcls> {
+  const known = destination.acls()
+  if (!destination.refreshAcls || known.kind !== 'acls') return known
+  if (!without(atSource, known.acls).some(acl => isAclSelected(filters, acl))) return known
+  await destination.refreshAcls()
+  return destination.acls()
 }
 
 interface Comparison {
