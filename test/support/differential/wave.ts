@@ -3,7 +3,7 @@ import { deepStrictEqual, ok } from 'node:assert/strict'
 import { mapBounded } from '../../../src/core/bounded-work.ts'
 import { eventually } from '../eventually.ts'
 import type { MirrorFixture } from '../scenarios/mirror-fixture.ts'
-import { type MirrorData, MirrorLink } from '../scenarios/mirror-link.ts'
+import { type AlterMirrorRow, type MirrorData, MirrorLink } from '../scenarios/mirror-link.ts'
 import { verifyMirrors } from '../scenarios/verification.ts'
 import {
   batchRules,
@@ -40,6 +40,8 @@ export class Wave {
   readonly failures = new Map<string, string>()
   readonly #options: WaveOptions
   readonly #runs: readonly TopicRun[]
+  /** For the mirrors that are failed over while paused, the number of source partitions when that pause began. */
+  readonly #partitionsAtPause = new Map<string, number>()
 
   constructor(options: WaveOptions, histories: readonly History[]) {
     this.#options = options
@@ -65,9 +67,33 @@ export class Wave {
   /** `meanwhile` runs while resumed mirrors catch up and the clients act. */
   async playRound(index: number, meanwhile?: () => Promise<unknown>): Promise<void> {
     const isPaused = ({ history }: TopicRun, round: number) => history.rounds[round]?.isPaused === true
+    await this.#beforeLastPause(index)
     await this.#alter('pause', run => isPaused(run, index) && !isPaused(run, index - 1))
     await this.#alter('resume', run => !isPaused(run, index) && isPaused(run, index - 1))
     await Promise.all([meanwhile?.(), this.#each(run => run.play(run.history.rounds[index]?.steps ?? []))])
+  }
+
+  /** A paused mirror does not follow new partitions, so it must have all earlier ones when it is paused for good. */
+  async #beforeLastPause(index: number): Promise<void> {
+    const runs = this.#runs.filter(
+      ({ history: { ending, rounds } }) =>
+        ending === 'failover-behind' && rounds.findLastIndex(({ isPaused }) => !isPaused) === index - 1,
+    )
+    for (const { history, ledgers } of runs) this.#partitionsAtPause.set(history.topic, ledgers.length)
+    if (runs.some(({ ledgers }) => ledgers.length > 1))
+      await this.#everyMirror((mirror, run) => !runs.includes(run) || mirror.num_partitions === run.ledgers.length)
+  }
+
+  /** The failover must name exactly the partitions that the source has gained during the mirror's last pause. */
+  #checkOmittedPartitions(rows: readonly AlterMirrorRow[]): void {
+    for (const { history, ledgers } of this.#runs) {
+      const [first, last] = [this.#partitionsAtPause.get(history.topic) ?? ledgers.length, ledgers.length - 1]
+      const omitted = first === last ? `partition ${first}` : `partitions ${first} to ${last}`
+      const warnings = rows.find(row => row.mirror_topic_name === history.topic)?.warnings?.join() ?? ''
+      const [expected, named] = [first > last ? undefined : omitted, /leaves out (.*?) of source/.exec(warnings)?.[1]]
+      if (named !== expected)
+        this.fail(this.#observation(history.topic), [`the failover names ${named} as left out, not ${expected}`])
+    }
   }
 
   /** Waits until every ACTIVE mirror has reached `endOf` its first partition, by default the last written record. */
@@ -97,7 +123,7 @@ export class Wave {
     const isPromoted = ({ history: { topic, ending } }: TopicRun) =>
       ending === 'promote' && !this.failures.has(topic) && !hasFailed(this.#observation(topic))
     await this.#alter('promote', isPromoted)
-    await this.#alter('failover', run => !isPromoted(run))
+    this.#checkOmittedPartitions(await this.#alter('failover', run => !isPromoted(run)))
     await this.#everyMirror(mirror => mirror.mirror_status === 'STOPPED')
   }
 
@@ -132,13 +158,12 @@ export class Wave {
     const others = this.#options.readOthers?.(topics)
     const [sources, mirrors, readsOf] = await Promise.all([view('source'), view('mirror'), others])
     const byTopic = await mapBounded(runs, 8, async run => {
-      const { topic, retention, ending } = run.history
+      const { topic, retention } = run.history
       const events = await this.#link(retention).history(topic)
       return run.ledgers.flatMap((ledger, partition) => {
         const name = `${topic}-${partition}`
         const [source, mirror, otherReads = {}] = [sources[name], mirrors[name], readsOf?.(topic, partition)]
-        // A paused mirror does not follow new partitions.
-        if (!mirror && partition > 0 && ending === 'failover-behind') return []
+        if (!mirror && partition >= (this.#partitionsAtPause.get(topic) ?? Infinity)) return []
         ok(source && mirror, `${name} does not exist on both clusters`)
         const seen = { run, partition, ledger, source, mirror, otherReads, isStopped, events }
         this.observations.set(name, seen)
@@ -168,14 +193,15 @@ export class Wave {
   }
 
   /** Retries while a restarted node takes over. A FAILED mirror refuses a pause, and the comparison judges it. */
-  async #alter(action: string, isChosen: (run: TopicRun) => boolean): Promise<void> {
+  async #alter(action: string, isChosen: (run: TopicRun) => boolean): Promise<AlterMirrorRow[]> {
+    const accepted: AlterMirrorRow[] = []
     for (const [link, topics] of this.#byLink(isChosen)) {
       let left = topics
       await eventually(
         async () => {
-          const rows = (await link.tryAlter(action, left)).filter(
-            row => row.error_code && !/FAILED|already/.test(row.error_message ?? ''),
-          )
+          const all = await link.tryAlter(action, left)
+          accepted.push(...all.filter(row => !row.error_code))
+          const rows = all.filter(row => row.error_code && !/FAILED|already/.test(row.error_message ?? ''))
           left = rows.map(row => row.mirror_topic_name)
           deepStrictEqual(
             rows.map(row => row.error_message),
@@ -185,6 +211,7 @@ export class Wave {
         { intervalMs: 500 },
       )
     }
+    return accepted
   }
 
   async #everyMirror(holds: (mirror: MirrorData, run: TopicRun) => boolean): Promise<void> {
