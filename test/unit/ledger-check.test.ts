@@ -1,7 +1,12 @@
 /** The checks of the forwarding proof find what they are meant to find. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { firstOutOfSequence, missingRecords, type ProducerSpec } from '../support/forwarding/ledger-check.ts'
+import {
+  firstOutOfSequence,
+  firstReordered,
+  missingRecords,
+  type ProducerSpec,
+} from '../support/forwarding/ledger-check.ts'
 
 const plain: ProducerSpec = { name: 'a', acks: 'all', idempotent: false, codec: 'none', partition: 0 }
 const idempotent = { ...plain, idempotent: true }
@@ -25,5 +30,13 @@ test('a duplicate, a gap and a swap are found', () => {
   deepEqual(
     logs.map(log => firstOutOfSequence(idempotent, log)?.offset),
     [undefined, 2, 1, 0],
+  )
+})
+
+test('a swap is found among duplicates and gaps', () => {
+  const logs = [logOf(0, 1, 2, 1, 2, 3), logOf(0, 3), logOf(0, 2, 0, 1)]
+  deepEqual(
+    logs.map(log => firstReordered(idempotent, log)?.offset),
+    [undefined, undefined, 3],
   )
 })

@@ -33,7 +33,7 @@ function linkOf({ site, node }: Place): Promise<MirrorLink> {
   return link
 }
 
-/** A new mirror begins with the standard fence, whose DENY would fail the producers. */
+/** A new mirror has the forwarding fence from the start. The DENY of the standard fence would fail the producers. */
 async function assertForwardingFence({ site, topic }: Place): Promise<void> {
   const acls = await site.here.call('admin-security', { op: 'acls', filter: ['TOPIC', topic, 'LITERAL'] })
   doesNotMatch(JSON.stringify(acls), /DENY/)
@@ -43,7 +43,7 @@ export async function startForwardedProducers(place: Place): Promise<void> {
   const { site, topic } = place
   await site.there.createTopic(topic, { partitions: PARTITIONS, replicationFactor: site.source.brokers.length })
   await (await linkOf(place)).mirror(topic)
-  await eventually(() => assertForwardingFence(place), { intervalMs: 500 })
+  await assertForwardingFence(place)
   const { auth } = site.application
   const load = await ForwardingLoad.start(place.opened, {
     bootstrap: site.cluster.bootstrap,

@@ -189,6 +189,8 @@ export const OPERATIONS = {
     ...FORWARDED,
     variantOf: 'failover',
     // A new coordinator that reaches no broker waits for a session and three times 10 seconds, close to the deadline.
+    // These waits are deliberate: a broker that leads before it has removed the fence would fail the producers.
+    // forwarding-fence.test.ts checks the handover's waits with a virtual clock, so this deadline only detects a hang.
     command: ({ topic }) =>
       `mirror failover ${topic} --link ${FORWARDING_LINK} --force --wait=${DEADLINE_SECONDS + 10}`,
     assertData: (cell, round) => assertProducersContinue(cell, { ...round, mayLoseAcksOne: true }),

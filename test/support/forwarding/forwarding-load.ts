@@ -17,7 +17,13 @@ import { quickJvm } from '../kafka/class-archive.ts'
 import { kafkaJars } from '../kafka/jars.ts'
 import type { Opened } from '../opened.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
-import { firstOutOfSequence, missingRecords, type NumberedRecord, type ProducerSpec } from './ledger-check.ts'
+import {
+  firstOutOfSequence,
+  firstReordered,
+  missingRecords,
+  type NumberedRecord,
+  type ProducerSpec,
+} from './ledger-check.ts'
 
 export const PARTITIONS = 3
 
@@ -166,7 +172,8 @@ export class ForwardingLoad {
    * Waits until every producer has stored another record in every topic. Then asserts that none has seen an error,
    * that each acknowledged record is at its offset, and that the idempotent ones are stored once and in order.
    * `mayLoseAcksOne` is for faults in which Kafka itself loses such records, and covers those since the last check.
-   * `brokerMayHaveLed` allows the error of the write fence from now on, and the gaps and duplicates that follow it.
+   * `brokerMayHaveLed` allows the error of the write fence from now on, because a Kafka broker cannot forward. A
+   * rejected record leaves a gap, and a batch that Java splits can be stored twice, but the order must still hold.
    */
   async check({ mayLoseAcksOne = false, brokerMayHaveLed = false } = {}): Promise<void> {
     this.#brokerMayHaveLed ||= brokerMayHaveLed
@@ -178,8 +185,8 @@ export class ForwardingLoad {
         const missing = missingRecords(spec, records, partition)
         if (mayLoseAcksOne && spec.acks === '1') for (const record of missing) this.#lost.add(idOf(record))
         deepEqual(missing.filter(record => !this.#lost.has(idOf(record))).slice(0, 10), [], `lost in ${topic}`)
-        if (!this.#brokerMayHaveLed)
-          equal(firstOutOfSequence(spec, partition), undefined, `out of sequence in ${topic}`)
+        const firstWrong = this.#brokerMayHaveLed ? firstReordered : firstOutOfSequence
+        equal(firstWrong(spec, partition), undefined, `out of sequence in ${topic}`)
       }
     }
   }

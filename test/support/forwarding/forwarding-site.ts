@@ -2,6 +2,8 @@
  * The clusters of the forwarding proof, both with SASL and an authorizer: a source of two brokers, and a destination of
  * three brokers and two joined nodes from the installed package. In both, broker 1 is also the controller.
  * Sessions have Kafka's default length: with short ones, a busy machine would fence the standby while a node is down.
+ * The proof allows no producer error, which is promised only with a standby in sync. The degraded matrix covers the
+ * loss of the standby, in its column `node-to-node`.
  */
 import { javaProperties } from '../clients/client-security.ts'
 import { PERMISSIONS } from '../degraded/joined-site.ts'

@@ -41,3 +41,16 @@ export const firstOutOfSequence = (
   spec.idempotent
     ? partition.filter(({ name }) => name === spec.name).find(({ number }, index) => number !== index)
     : undefined
+
+/** The first record of an idempotent producer that is out of order, if duplicates and gaps are allowed. */
+export function firstReordered(spec: ProducerSpec, partition: readonly NumberedRecord[]): NumberedRecord | undefined {
+  if (!spec.idempotent) return undefined
+  const stored = new Set<number>()
+  let highest = -1
+  for (const record of partition.filter(({ name }) => name === spec.name)) {
+    if (record.number < highest && !stored.has(record.number)) return record
+    stored.add(record.number)
+    highest = Math.max(highest, record.number)
+  }
+  return undefined
+}
