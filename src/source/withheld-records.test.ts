@@ -33,7 +33,7 @@ test('a read fails if a broker that reports no tiering withholds its older recor
   await rejects(read(), withheld)
 })
 
-test('a read fails while a client quota empties every response', async t => {
+test('a read fails while a client quota empties every response [quota: standalone, joined, client]', async t => {
   const { kafka, read } = await eightRecords(t, 0)
   kafka.throttleEmptyMs = 100
   await rejects(read(), withheld)

@@ -2,15 +2,14 @@
 import { deepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { fileOf, WITHOUT_KAFKA } from '../support/runner/suite-plan.ts'
-import { readSourceTree } from '../support/source-tree.ts'
+import { reachedFrom, readSourceTree } from '../support/source-tree.ts'
 
 const CLUSTERS = ['test/support/kafka/cluster.ts', 'test/support/kafka/old-cluster.ts']
 
 test('no suite in WITHOUT_KAFKA imports a Kafka cluster, directly or not', () => {
-  const imports = new Map(readSourceTree(['test/**/*.ts']).map(file => [file.path, file.localImports]))
+  const tree = readSourceTree(['test/**/*.ts'])
   const importsCluster = (name: string): boolean => {
-    const reached = new Set([fileOf(name)])
-    for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target)
+    const reached = reachedFrom(tree, fileOf(name))
     return CLUSTERS.some(path => reached.has(path))
   }
   deepStrictEqual(WITHOUT_KAFKA.filter(importsCluster), [])

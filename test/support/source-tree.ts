@@ -20,6 +20,14 @@ export function readSourceTree(patterns: readonly string[]): SourceFile[] {
     .map(readSourceFile)
 }
 
+/** The paths of a file and of all files that it imports, directly or not. */
+export function reachedFrom(tree: readonly SourceFile[], start: string): Set<string> {
+  const imports = new Map(tree.map(file => [file.path, file.localImports]))
+  const reached = new Set([start])
+  for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target)
+  return reached
+}
+
 function readSourceFile(path: string): SourceFile {
   const text = readFileSync(path, 'utf8')
   const parsed = parseSync(path, text)

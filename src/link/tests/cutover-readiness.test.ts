@@ -74,7 +74,7 @@ async function withOfflineCoordinator(): Promise<EngineFixture> {
 
 const offsets = (fixture: EngineFixture) => ['known', 'unseen', 'online'].map(group => here(fixture, group)['orders/0'])
 
-test('an offline group coordinator fails the check and the sync task, and a promote waits for it', async () => {
+test('an offline group coordinator fails the check and the sync task, and a promote waits for it [promote-groups: standalone, joined, client]', async () => {
   const fixture = await withOfflineCoordinator()
   const { ready, of } = await report(fixture)
   equal(ready, false)

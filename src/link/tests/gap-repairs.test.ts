@@ -206,7 +206,7 @@ for (const [policy, status, expected] of [
   ['fail', 'FAILED', '0:z=1 1:a=1 2:b=1'],
   ['truncate', 'ACTIVE', '0:z=1 4:a=2 5:b=2'],
 ] as const)
-  test(`two transactions in doubt and one free offset follow the truncation policy ${policy}`, async t => {
+  test(`two transactions in doubt and one free offset follow the truncation policy ${policy} [repair: standalone, joined]`, async t => {
     const mirrored = [data(0, 'z=1'), data(1, 'a=1', by(7)), data(2, 'b=1', by(8))]
     const { fixture, resume, contents } = await paused(t, mirrored, {
       link: { 'mirror.unclean.truncation.policy': policy },

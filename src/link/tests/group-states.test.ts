@@ -163,7 +163,7 @@ test('a clamped offset reaches the known commit at a failover without the source
   deepEqual([here(fixture, 'billing'), metadataHere(fixture)], [{ 'orders/0': 15 }, 'of billing'])
 })
 
-test('a silent source delays the failover of 20 topics by 800 ms in total', async t => {
+test('a silent source delays the failover of 20 topics by 800 ms in total [failover-sync: standalone, joined, client]', async t => {
   const fixture = await synced(t)
   for (let index = 1; index < 20; index++) {
     fixture.source.addTopic(`topic-${index}`, 1)

@@ -245,7 +245,7 @@ test('a mirror that is behind at a restart has a growing lower bound, and its li
   await fixture.engine.stop()
 })
 
-test('a mirror that falls half a minute behind is lagging', async () => {
+test('a mirror that falls half a minute behind is lagging [status-healthy: standalone, joined, client]', async () => {
   const { fixture, source, health, advance } = await mirroring()
   source.highWatermark = 5000
   await fixture.source.deliver()

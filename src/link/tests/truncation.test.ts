@@ -205,7 +205,7 @@ test('everything may be cut, and a source that ends below the log start fails th
   await fixture.engine.stop()
 })
 
-test('while the source cannot be asked nothing is cut and nothing appended', async () => {
+test('while the source cannot be asked nothing is cut and nothing appended [quota: standalone, joined]', async () => {
   const { fixture, source, log } = await mirroring()
   source.append(batchAt(0, 10), batchAt(10, 10))
   await fixture.mirrorAll()

@@ -125,7 +125,7 @@ test('what was asked for by number and is not there at both ends is told as not 
   await fixture.engine.stop()
 })
 
-test('a source that is away is waited for, and given up after the time of the link', async () => {
+test('a source that is away is waited for, and given up after the time of the link [quota: standalone, joined, client]', async () => {
   const fixture = await mirroring('orders')
   fixture.source.requestFailure = { failure: 'tcp', message: 'refused' }
   const { id } = fixture.engine.verifications.begin('west', requested(['orders']))
@@ -202,7 +202,7 @@ test('a partition that the mirror does not have is not equal', async () => {
   await fixture.engine.stop()
 })
 
-test('a mirror that has nothing of its source yet is not equal to it', async () => {
+test('a mirror that has nothing of its source yet is not equal to it [status-equal: standalone, joined, client]', async () => {
   const fixture = await mirroring()
   fixture.source.addTopic('orders', 1).partitions[0]?.append(batchAt(0, 3))
   await fixture.engine.createMirror('west', mirrorRequest('orders'))

@@ -13,6 +13,7 @@ import { compareAgedTopics } from '../../support/differential/aged-topics.ts'
 import { clientHistory } from '../../support/differential/client-history.ts'
 import { isRepair, type Observation } from '../../support/differential/compare.ts'
 import { roundCount } from '../../support/differential/history.ts'
+import { compareKnownCases, knownCases } from '../../support/differential/known-cases.ts'
 import { withOffsetRules } from '../../support/differential/offset-rules.ts'
 import { recordRules } from '../../support/differential/record-rules.ts'
 import { createLinks, eagerLogs, forgetfulSource, hasFaults, roundMsMin } from '../../support/differential/settings.ts'
@@ -66,11 +67,22 @@ describe('client mode keeps every committed record at its offset', { skip: skipW
     ),
   )
 
+  test(
+    'tombstones that the source removes during a pause are repaired and reported [compaction: client] [repair: client]',
+    diagnosed(() =>
+      compareKnownCases(
+        optionsFor(nodes[0]),
+        // The mirror never holds an open transaction, so it cannot lose a marker.
+        knownCases.filter(({ incident }) => incident === 'lost_tombstone'),
+      ),
+    ),
+  )
+
   for (let index = 0; index * WAVE_SIZE < count; index++) {
     const first = seed + index * WAVE_SIZE
     const seeds = Array.from({ length: Math.min(WAVE_SIZE, seed + count - first) }, (_, more) => first + more)
     const fills = fillsOf(first)
-    test(`in ${seeds.length} histories from seed ${first}, with ${fills.join(' and ')} in offset gaps`, t =>
+    test(`in ${seeds.length} histories from seed ${first}, with ${fills.join(' and ')} in offset gaps [offsets: client] [aborted: client] [isolation: client]`, t =>
       diagnosed(async () => {
         if (index > 0) {
           await Promise.all(nodes.map(node => node.stop()))
@@ -107,16 +119,16 @@ async function prepare(node: LockstepNode): Promise<void> {
   await MirrorLink.of(node, 'independent').mirror(OWN_RETENTION, { 'retention.ms': '86400000' })
 }
 
+const optionsFor = (node: LockstepNode): WaveOptions => ({
+  node,
+  sides: { source: fixture.there, mirror: fixture.here },
+  rules: withOffsetRules(recordRules, 'records'),
+  mirrorConfigs: ONE_SEGMENT,
+  readOthers,
+})
+
 async function runWave(t: TestContext, pair: readonly [LockstepNode, LockstepNode], seeds: number[]): Promise<void> {
-  const sides = { source: fixture.there, mirror: fixture.here }
-  const options = {
-    node: pair[0],
-    sides,
-    rules: withOffsetRules(recordRules, 'records'),
-    mirrorConfigs: ONE_SEGMENT,
-    readOthers,
-  }
-  const wave = new Wave({ ...options, parallelCreations: 40 }, seeds.map(clientHistory))
+  const wave = new Wave({ ...optionsFor(pair[0]), parallelCreations: 40 }, seeds.map(clientHistory))
   const random = seededRandom(seeds[0] ?? seed)
   const [restarted, killed] = random() < 0.5 ? pair : [pair[1], pair[0]]
   // A takeover after a kill lasts longer than the remaining rounds, so it comes late.

@@ -113,9 +113,12 @@ describe('a migration in client mode', { skip: skipWithout('java') }, () => {
   test('a mirror that failed on a foreign write resumes after DeleteRecords', diagnosed(resumesAfterForeignWrite))
   test('apply manages a source-initiated link, whose mirror fails over without the tunnel', diagnosed(appliesTunnel))
   test('configs, partitions and ACLs are synced, and no synced grant opens a mirror', diagnosed(syncs))
-  test('an aborted cutover reopens the source, and the mirror stays fenced and continues', diagnosed(rollsBack))
+  test(
+    'an aborted cutover reopens the source, and the mirror stays fenced and continues [rollback: client]',
+    diagnosed(rollsBack),
+  )
   test('Kafka Streams and Connect move under load, and process each record once', diagnosed(movesPipeline))
-  test("the moved topics have the source's configs and ACLs, and no fence", diagnosed(leavesNoFence))
+  test("the moved topics have the source's configs and ACLs, and no fence [configs: client]", diagnosed(leavesNoFence))
   test('after the cutover, a topic goes back to the source and is mirrored again', diagnosed(startsOver))
 })
 

@@ -163,7 +163,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
   )
 
   test(
-    'an application with a wildcard grant cannot write to a mirror, and a foreign write fails only that mirror',
+    'an application with a wildcard grant cannot write to a mirror, and a foreign write fails only that mirror [read-only: client] [foreign-write: client]',
     diagnosed(async () => {
       const topic = 'fenced'
       const { there, here, application } = fixture
@@ -186,7 +186,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
   )
 
   test(
-    'a promote waits for the last records, restores the configs and admits applications',
+    'a promote waits for the last records, restores the configs and admits applications [promote: client] [configs: client] [stop-markers: client]',
     diagnosed(async () => {
       const { there, here } = fixture
       await there.produce('start-offset', { generate: { count: 50 } })
@@ -206,7 +206,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
   )
 
   test(
-    'each node covers for the other, which is killed under transactional load',
+    'each node covers for the other, which is killed under transactional load [crash: client]',
     diagnosed(async () => {
       const topic = 'busy'
       await fixture.there.createTopic(topic, { partitions: 6 })
@@ -229,7 +229,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
   )
 
   test(
-    'a failover without the source keeps every committed record and the group offsets',
+    'a failover without the source keeps every committed record and the group offsets [failover: client] [stop-markers: client]',
     diagnosed(async () => {
       const topic = 'busy'
       const { source, there, here } = fixture

@@ -1,5 +1,5 @@
 /** The fence and the stops of client mode with two nodes. Standalone nodes are the source and the destination. */
-import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { KafkaConfig } from 'kafkajs'
 import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
@@ -26,9 +26,15 @@ async function run(line: string): Promise<string> {
   return out + err
 }
 
-function grant(node: LockstepNode, user: string, resource: readonly string[], operation: string): Promise<unknown> {
+function grant(
+  node: LockstepNode,
+  user: string,
+  resource: readonly string[],
+  operation: string,
+  permission = 'ALLOW',
+): Promise<unknown> {
   const [resource_type, resource_name, pattern_type] = resource
-  const entry = { principal: `User:${user}`, host: '*', operation, permission: 'ALLOW' }
+  const entry = { principal: `User:${user}`, host: '*', operation, permission }
   return node.rest.call('POST', '/acls', { resource_type, resource_name, pattern_type, ...entry })
 }
 
@@ -135,6 +141,19 @@ test('a synced writer is kept out until the promote, which restores the configs 
   deepEqual(await produceAsApp('app.compacted'), Array(PARTITIONS.length).fill('1'))
   await rejects(produceAsApp('app.foreign'), /Not authorized/)
   match(JSON.stringify(await destination.rest.call('GET', '/consumer-groups/app/lags')), /"current_offset":1/)
+})
+
+test('revocations at the source spare a stopped mirror and a local ACL [stopped-acls: client] [own-acls: client]', async () => {
+  const acls = async () => JSON.stringify(await destination.rest.call('GET', '/acls'))
+  const running = ['TOPIC', 'app.foreign', 'LITERAL']
+  await grant(destination, 'local', running, 'READ')
+  for (const user of ['local', 'leaver']) await grant(source, user, running, 'READ')
+  await eventually(async () => match(await acls(), /User:leaver/))
+  await grant(source, 'app', ['TOPIC', 'app.compacted', 'LITERAL'], 'WRITE', 'DENY')
+  await source.rest.call('DELETE', '/acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ALLOW')
+  await eventually(async () => doesNotMatch(await acls(), /User:leaver/))
+  match(await acls(), /User:local/)
+  deepEqual(await produceAsApp('app.compacted'), Array(PARTITIONS.length).fill('2'))
 })
 
 test('the write of a super user fails the mirror, and its failover says that it is not exact', async () => {

@@ -82,7 +82,7 @@ describe('a destination that refuses topic configs', { skip: skipWithout('java')
     equal(configs['segment.bytes'], '67108864')
   })
 
-  test('a failover keeps the cap of max.message.bytes, and its command sets the rest', async () => {
+  test('a failover keeps the cap of max.message.bytes, and its command sets the rest [refused-configs: client]', async () => {
     await mirror('large')
     await there.alterConfigs('large', { 'max.message.bytes': '10485760' })
     await hasHealth('large', ['CONFIG_REFUSED'])

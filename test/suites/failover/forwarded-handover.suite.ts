@@ -87,7 +87,7 @@ async function cutover(flags: string): Promise<void> {
   equal(status, 0, stderr)
 }
 
-test('a promote, which adds nothing to the log', async t => {
+test('a promote, which adds nothing to the log [forwarded-handover: standalone]', async t => {
   const topic = 'promoted'
   await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
@@ -118,7 +118,7 @@ test('a promote that waits for a transaction at the source forwards meanwhile', 
   await producer.stop(2)
 })
 
-test('a cutover that is rolled back, and one that completes behind its write block', async t => {
+test('a cutover that is rolled back, and one that completes behind its write block [forwarded-once: standalone] [rollback: standalone]', async t => {
   const topic = 'blocked'
   await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
@@ -143,7 +143,7 @@ test('a reverse, after which the old source copies the topic', async t => {
   await assertCopy(east, topic)
 })
 
-test('a failover while the source is frozen, and the restore of that source', async t => {
+test('a failover while the source is frozen, and the restore of that source [forwarded-once: standalone] [forwarded-acks: standalone]', async t => {
   const topic = 'failed-over'
   await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
@@ -170,7 +170,7 @@ async function send(topic: string, sequence: number): Promise<void> {
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => from + index)
 
-test('the last five batches are recognized after restarts before and after a failover', async () => {
+test('the last five batches are recognized after restarts before and after a failover [forwarded-handover: standalone]', async () => {
   const topic = 'restarted'
   await mirrorInWest(fixture, topic)
   for (const sequence of numbers(0, 7)) await send(topic, sequence)

@@ -180,7 +180,9 @@ async function searches(cluster: KafkaCluster, name: string): Promise<bigint[]> 
   })
 }
 
-test('a promote resets exactly the colliding ids, and verify ignores the markers', { skip }, async () => {
+test('a promote resets exactly the colliding ids, and verify ignores the markers [stop-markers: joined]', {
+  skip,
+}, async () => {
   await mirrored('promoted')
   for (const action of ['promote', 'failover']) {
     const { ids, warnings } = await dryRun(action, 'promoted')
@@ -237,7 +239,7 @@ for (const [topic, policy] of [
 const tinyBatch = (): Buffer =>
   buildBatch({ records: [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.from('x') }] })
 
-test('a 1-byte record written while the node is down fails the mirror, and resume names the remedy', {
+test('a 1-byte record written while the node is down fails the mirror, and resume names the remedy [foreign-write: joined]', {
   skip,
 }, async () => {
   const topics = ['repaired', 'reassigned', 'kept']

@@ -14,7 +14,7 @@ const CAP = 8_388_608
 const WAIT = { timeoutMs: 60_000, intervalMs: 200 }
 const RECORD = { records: [{ key: 'k', value: 'v' }] }
 
-test('a failover in joined mode and the kill switch keep the cap of max.message.bytes', {
+test('a failover in joined mode and the kill switch keep the cap of max.message.bytes [refused-configs: joined]', {
   skip: skipWithout('java'),
 }, async t => {
   const opened = new Opened()

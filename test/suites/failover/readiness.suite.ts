@@ -206,7 +206,9 @@ test('a reverse is refused while a late commit would rewind a group', { skip }, 
   }
 })
 
-test('the groups of a source broker that is down are unknown, not absent', { skip }, async () => {
+test('the groups of a source broker that is down are unknown, not absent [promote-groups: standalone, joined]', {
+  skip,
+}, async () => {
   const groups = Array.from({ length: 8 }, (_, index) => `group-${index}`)
   const commitAll = (some: readonly string[], offset: number) =>
     Promise.all(some.map(group => commit(source, group, { 'orders-0': offset, 'clicks-0': offset })))

@@ -258,7 +258,7 @@ proof('producers that wait for a topic get no error when its mirror is created',
   }
 })
 
-proof('every client writes through the mirrors, beside a producer at the source', async () => {
+proof('every client writes through the mirrors, beside a producer at the source [forwarded-copy: joined]', async () => {
   const { cluster, here, there } = site
   const place = { bootstrap: cluster.bootstrap, auth: authOf('app') }
   load = await ForwardingLoad.start(opened, {
@@ -277,18 +277,21 @@ proof('every client writes through the mirrors, beside a producer at the source'
 })
 
 for (const index of [0, 1] as const)
-  proof(`the producers continue when node ${1001 + index} dies with batches in flight, and leads again`, async () => {
-    const { source, nodes } = site
-    // The source stores these batches after the node's death, so the producers resend them through the standby.
-    for (const broker of source.nodes) broker.freeze()
-    await delay(1500)
-    await nodes[index].kill()
-    for (const broker of source.nodes) broker.thaw()
-    await load.check()
-    await nodes[index].start()
-    await inSync(site.here, 5)
-    await load.check()
-  })
+  proof(
+    `the producers continue when node ${1001 + index} dies with batches in flight, and leads again [forwarded-once: joined]`,
+    async () => {
+      const { source, nodes } = site
+      // The source stores these batches after the node's death, so the producers resend them through the standby.
+      for (const broker of source.nodes) broker.freeze()
+      await delay(1500)
+      await nodes[index].kill()
+      for (const broker of source.nodes) broker.thaw()
+      await load.check()
+      await nodes[index].start()
+      await inSync(site.here, 5)
+      await load.check()
+    },
+  )
 
 proof('the producers continue while a node is stopped and started', async () => {
   await site.nodes[0].stop()
@@ -297,7 +300,7 @@ proof('the producers continue while a node is stopped and started', async () => 
   await load.check()
 })
 
-proof("the producers continue when the source's leaders change", async () => {
+proof("the producers continue when the source's leaders change [forwarded-once: joined]", async () => {
   const { source, there } = site
   await source.node(2).stop()
   await load.check({ mayLoseAcksOne: true })
@@ -319,44 +322,47 @@ proof('a cutover that is rolled back resumes forwarding', async () => {
   equal((await site.link.describe(MIGRATED)).mirror_status, 'ACTIVE')
 })
 
-proof('a cutover that waits for an open transaction holds no producer, and rolls back at its timeout', async () => {
-  const { here, there, link } = site
-  const producer = (op: string, args: object = {}) => there.call('producer', { id: 'open-at-source', op, ...args })
-  await producer('open', { properties: { 'transactional.id': 'open-at-source', 'transaction.timeout.ms': '600000' } })
-  await producer('init')
-  await producer('begin')
-  const request = { mirror_topic_names: [MIGRATED, LATE], block_writes: true, quiet_period_ms: 1000 }
-  // The readiness check refuses a transaction that has been idle for longer than the timeout.
-  const begin = (timeoutMs: number) =>
-    eventually(async () => {
-      await producer('send', { topic: LATE, ...ONE_RECORD })
-      await cutover('POST', { ...request, timeout_ms: timeoutMs })
-    })
-  const assertWaits = async () => {
-    const { state, waiting_for: blocker } = await cutover('GET')
-    match(`${state}: ${blocker}`, /^PREPARING: .*late-0 has an open transaction/)
-  }
-  await begin(600_000)
-  await eventually(assertWaits)
-  await load.progress()
-  await here.produce(LATE, ONE_RECORD)
-  await assertWaits()
-  await cutover('DELETE')
-  await cutoverIn('ROLLED_BACK')
+proof(
+  'a cutover that waits for an open transaction holds no producer, and rolls back at its timeout [rollback: joined] [forwarded-once: joined]',
+  async () => {
+    const { here, there, link } = site
+    const producer = (op: string, args: object = {}) => there.call('producer', { id: 'open-at-source', op, ...args })
+    await producer('open', { properties: { 'transactional.id': 'open-at-source', 'transaction.timeout.ms': '600000' } })
+    await producer('init')
+    await producer('begin')
+    const request = { mirror_topic_names: [MIGRATED, LATE], block_writes: true, quiet_period_ms: 1000 }
+    // The readiness check refuses a transaction that has been idle for longer than the timeout.
+    const begin = (timeoutMs: number) =>
+      eventually(async () => {
+        await producer('send', { topic: LATE, ...ONE_RECORD })
+        await cutover('POST', { ...request, timeout_ms: timeoutMs })
+      })
+    const assertWaits = async () => {
+      const { state, waiting_for: blocker } = await cutover('GET')
+      match(`${state}: ${blocker}`, /^PREPARING: .*late-0 has an open transaction/)
+    }
+    await begin(600_000)
+    await eventually(assertWaits)
+    await load.progress()
+    await here.produce(LATE, ONE_RECORD)
+    await assertWaits()
+    await cutover('DELETE')
+    await cutoverIn('ROLLED_BACK')
 
-  await begin(8000)
-  match(
-    (await cutoverIn('ROLLED_BACK')).rollback_reason ?? '',
-    /^It timed out in PREPARING: .*late-0 has an open transaction/,
-  )
-  await producer('abort')
-  await producer('close')
-  await load.check()
-  for (const topic of request.mirror_topic_names) equal((await link.describe(topic)).mirror_status, 'ACTIVE')
-  await site.nodes[0].rest.call('DELETE', `/topics/${LATE}`)
-})
+    await begin(8000)
+    match(
+      (await cutoverIn('ROLLED_BACK')).rollback_reason ?? '',
+      /^It timed out in PREPARING: .*late-0 has an open transaction/,
+    )
+    await producer('abort')
+    await producer('close')
+    await load.check()
+    for (const topic of request.mirror_topic_names) equal((await link.describe(topic)).mirror_status, 'ACTIVE')
+    await site.nodes[0].rest.call('DELETE', `/topics/${LATE}`)
+  },
+)
 
-proof('the producers run through a cutover, and the topic gets its configs back', async () => {
+proof('the producers run through a cutover, and the topic gets its configs back [forwarded-once: joined]', async () => {
   await beginCutover()
   const { stranded_records: stranded, warnings } = await cutoverIn('COMPLETED')
   equal(stranded, 0)
@@ -368,28 +374,34 @@ proof('the producers run through a cutover, and the topic gets its configs back'
   await onBrokers(MIGRATED, 1)
 })
 
-proof('the nodes lead a partition until its last producer can no longer retry, also if the leader dies', async () => {
-  match(JSON.stringify(await site.link.describe(MIGRATED)), NOTICE)
-  const { node } = await leadingNode(MIGRATED)
-  await node.kill()
-  await assertRetriesAreRecognized(MIGRATED)
-  await node.start()
-  await sendNext(MIGRATED, 7, 8, 9, 10, 11)
-  await onBrokers(MIGRATED)
-  await load.check()
-  await assertPlain(MIGRATED)
-  await inSync(site.here, 5, [FAILED_OVER, GUARDED, ABANDONED])
-})
+proof(
+  'the nodes lead a partition until its last producer can no longer retry, also if the leader dies [forwarded-handover: joined]',
+  async () => {
+    match(JSON.stringify(await site.link.describe(MIGRATED)), NOTICE)
+    const { node } = await leadingNode(MIGRATED)
+    await node.kill()
+    await assertRetriesAreRecognized(MIGRATED)
+    await node.start()
+    await sendNext(MIGRATED, 7, 8, 9, 10, 11)
+    await onBrokers(MIGRATED)
+    await load.check()
+    await assertPlain(MIGRATED)
+    await inSync(site.here, 5, [FAILED_OVER, GUARDED, ABANDONED])
+  },
+)
 
-proof('the producers run through the loss of the source, and a failover loses nothing with acks=all', async () => {
-  await Promise.all(site.source.nodes.map(broker => broker.kill()))
-  // The producers meet the outage, and retry.
-  await delay(3000)
-  await site.link.failOver([FAILED_OVER])
-  await load.check({ mayLoseAcksOne: true })
-  await assertRetriesAreRecognized(FAILED_OVER)
-  await assertPlain(FAILED_OVER)
-})
+proof(
+  'the producers run through the loss of the source, and a failover loses nothing with acks=all [forwarded-acks: joined] [forwarded-once: joined]',
+  async () => {
+    await Promise.all(site.source.nodes.map(broker => broker.kill()))
+    // The producers meet the outage, and retry.
+    await delay(3000)
+    await site.link.failOver([FAILED_OVER])
+    await load.check({ mayLoseAcksOne: true })
+    await assertRetriesAreRecognized(FAILED_OVER)
+    await assertPlain(FAILED_OVER)
+  },
+)
 
 proof('a transaction commits in the retry window, and the operator can end the window', async () => {
   const { here, link } = site

@@ -151,7 +151,7 @@ class Intruder {
   }
 }
 
-test('after random faults, no replica has lost a committed record and the mirrors can be promoted', {
+test('after random faults, no replica has lost a committed record and the mirrors can be promoted [crash: joined] [read-only: joined]', {
   skip,
 }, async (t: TestContext) => {
   const { source, there, here, replica, copies } = fixture

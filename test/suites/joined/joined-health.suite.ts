@@ -103,7 +103,9 @@ test('a node with a wrong clock is unhealthy as seen by both nodes, and does not
   deepStrictEqual(codesOf(await MirrorLink.of(second, LINK).waitForStatus('payments', 'STOPPED')), ['INACTIVE'])
 })
 
-test('records that the broker cannot fetch from the nodes are lag, and the mirror is unhealthy', { skip }, async t => {
+test('records that the broker cannot fetch from the nodes are lag, and the mirror is unhealthy [status-healthy: joined]', {
+  skip,
+}, async t => {
   t.after(() => paths.heal())
   const held = () => endsOnBrokers({ there, brokers: cluster.brokers }, 'orders', 2)
   const before = await held()

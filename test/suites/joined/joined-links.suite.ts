@@ -66,7 +66,9 @@ async function assertOnEveryReplica(topic: string, partitions: number): Promise<
   }
 }
 
-test('a mirror of a real source is on every Java replica, led by the Lockstep node', { skip }, async () => {
+test('a mirror of a real source is on every Java replica, led by the Lockstep node [bytes: joined]', {
+  skip,
+}, async () => {
   const { there, here } = fixture
   await there.createTopic('orders', { partitions: 2 })
   for (const partition of [0, 1]) await there.produce('orders', { partition, generate: { count: 500 } })
@@ -148,7 +150,7 @@ test("a batch above the mirror's segment.bytes reaches every replica, also if th
   }
 })
 
-test('any node takes requests, each mirrors what it leads, and the other goes on where the coordinator was killed', {
+test('any node takes requests, each mirrors what it leads, and the other goes on where the coordinator was killed [crash: joined]', {
   skip,
 }, async () => {
   const { there, here } = fixture

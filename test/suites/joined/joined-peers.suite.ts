@@ -189,7 +189,9 @@ test('a promote waits for all partitions and leaves all to the Java brokers, wit
   await assertHandedOver('orders', 2 * COUNT)
 })
 
-test('a failover ends transactions that are open in partitions of either node', { skip }, async () => {
+test('a failover ends transactions that are open in partitions of either node [stop-markers: joined]', {
+  skip,
+}, async () => {
   const { there, here } = fixture
   await mirrored('payments')
   for (const partition of PARTITIONS)

@@ -19,4 +19,8 @@ after(async () => (await destination?.catch(() => undefined))?.close())
 // One source after the other is mirrored into the same cluster.
 for (const version of sourceVersions())
   describe(`from Kafka ${version}`, () =>
-    mirrorScenarios(version, () => startMirrorFixture(version, { destination: destination && borrowed(destination) })))
+    mirrorScenarios(
+      version,
+      () => startMirrorFixture(version, { destination: destination && borrowed(destination) }),
+      'joined',
+    ))

@@ -4,14 +4,13 @@
  * fixes the actions of a history, but not when Kafka's cleaner runs.
  */
 
-import { ok } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { compareAgedTopics } from '../../support/differential/aged-topics.ts'
 import { hasFailed, keepsDeletedKeys } from '../../support/differential/compare.ts'
 import { historyWithBacklog, roundCount } from '../../support/differential/history.ts'
-import { knownCases } from '../../support/differential/known-cases.ts'
+import { compareKnownCases, knownCases } from '../../support/differential/known-cases.ts'
 import { createLinks, eagerLogs, forgetfulSource, hasFaults, roundMsMin } from '../../support/differential/settings.ts'
 import { Wave } from '../../support/differential/wave.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
@@ -22,6 +21,7 @@ import { type MirrorFixture, startMirrorFixture } from '../../support/scenarios/
 
 const skip = skipWithout('java')
 const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const mode = chosenDestination() ? 'joined' : 'standalone'
 const count = chosenRounds(60)
 
 let fixture: MirrorFixture
@@ -38,25 +38,15 @@ test('aged topics have the searches, offsets, lag, retention and compaction of t
   compareAgedTopics(fixture, 'batches'),
 )
 
-test('markers and tombstones that the source removes during a pause are repaired and reported', { skip }, async () => {
-  const wave = new Wave(fixture, knownCases)
-  await wave.create()
-  await wave.playRound(0)
-  await wave.caughtUp()
-  await wave.playRound(1)
-  await wave.finish()
-  wave.assertNoFailures()
-  for (const { topic, incident } of knownCases) {
-    const seen = wave.observations.get(`${topic}-0`)
-    ok(
-      seen?.events.some(({ event }) => event === incident),
-      `${topic} has no ${incident} incident`,
-    )
-    ok(seen && !hasFailed(seen) && !keepsDeletedKeys(seen), `${topic} was not repaired`)
-  }
-})
+test(
+  `markers and tombstones that the source removes during a pause are repaired and reported [aborted: ${mode}] [compaction: ${mode}] [repair: ${mode}]`,
+  { skip },
+  () => compareKnownCases(fixture, knownCases),
+)
 
-test(`every difference has an incident in ${count} random histories from seed ${seed}`, { skip }, async t => {
+test(`every difference has an incident in ${count} random histories from seed ${seed} [offsets: ${mode}] [aborted: ${mode}]`, {
+  skip,
+}, async t => {
   const wave = new Wave(
     fixture,
     Array.from({ length: count }, (_, index) => historyWithBacklog(seed + index)),

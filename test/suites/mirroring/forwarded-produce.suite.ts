@@ -44,7 +44,7 @@ async function pipeline(topic: string, values: readonly string[], acks: string):
   equal(status, 0, stderr)
 }
 
-test('the records of every client and codec reach the source, and the mirror before their acknowledgment', async () => {
+test('the records of every client and codec reach the source, and the mirror before their acknowledgment [forwarded-copy: standalone]', async () => {
   const topic = 'clients'
   await mirrorInWest(fixture, topic)
   const sent: string[] = []
@@ -69,7 +69,7 @@ test('pipelined requests keep their order with every acks', async () => {
   }
 })
 
-test('an idempotent producer writes each record once, although both nodes are killed', async t => {
+test('an idempotent producer writes each record once, although both nodes are killed [forwarded-once: standalone]', async t => {
   const topic = 'killed'
   await mirrorInWest(fixture, topic)
   const retry = { retries: 600, initialRetryTime: 100, maxRetryTime: 500 }

@@ -85,7 +85,7 @@ const deaths: Readonly<Record<string, (random: Random) => Promise<void>>> = {
   },
 }
 
-test('a node that is killed again and again under load ends equal to its source, field by field', {
+test('a node that is killed again and again under load ends equal to its source, field by field [crash: standalone] [bytes: standalone]', {
   skip,
 }, async (t: TestContext) => {
   const { sides, link } = fixture

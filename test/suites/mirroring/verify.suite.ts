@@ -3,14 +3,13 @@
  * events.
  */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
-import { open, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
-import { crc32c } from '../../../src/protocol/batches/crc32c.ts'
 import { eventually } from '../../support/eventually.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
 import { skipWithout } from '../../support/requirements.ts'
+import { alterSecondBatch } from '../../support/scenarios/damage.ts'
 import { waitUntilInSync } from '../../support/scenarios/equality.ts'
 import { EventListener } from '../../support/scenarios/event-listener.ts'
 import { type MirrorFixture, startMirrorFixture } from '../../support/scenarios/mirror-fixture.ts'
@@ -173,24 +172,6 @@ test('a byte of a mirror that was altered under a right CRC is found where it is
   match(damaged.partitions[0]?.difference?.message ?? '', /differs between source and mirror: CRC/)
   strictEqual(intact?.partitions[0]?.state, 'EQUAL')
 })
-
-/** As a faulty disk would not do it: the CRC is right afterwards. Resolves to where the batch begins. */
-async function alterSecondBatch(files: readonly string[]): Promise<number> {
-  const log = await open(files[0] ?? '', 'r+')
-  try {
-    const bytes = await log.readFile()
-    const [, batch] = batchesIn(bytes)
-    ok(batch)
-    const { position, sizeBytes, baseOffset } = batch
-    const whole = bytes.subarray(position, position + sizeBytes)
-    whole[sizeBytes - 5] = (whole[sizeBytes - 5] ?? 0) ^ 1
-    whole.writeUInt32BE(crc32c(whole.subarray(21)), 17)
-    await log.write(whole, 0, sizeBytes, position)
-    return baseOffset
-  } finally {
-    await log.close()
-  }
-}
 
 test('states and their reasons reach whoever listens, resumed or told that something was missed, and are kept', {
   skip,

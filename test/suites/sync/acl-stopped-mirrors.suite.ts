@@ -40,6 +40,8 @@ const REVOKED = [
   ['TRANSACTIONAL_ID', 'tx-', 'PREFIXED', 'User:ANONYMOUS', '*', 'WRITE', 'ALLOW'],
   ['TOPIC', 'running', 'LITERAL', 'User:leaver', '*', 'READ', 'ALLOW'],
 ]
+/** The destinations have this before the source does, so the link has not written it. */
+const LOCAL = ['TOPIC', 'elsewhere', 'LITERAL', 'User:local', '*', 'READ', 'ALLOW']
 const ADDED = [
   ['TOPIC', 'no-acls', 'LITERAL', 'User:link', '*', 'READ', 'ALLOW'],
   ['TOPIC', 'granted', 'LITERAL', 'User:*', '*', 'WRITE', 'DENY'],
@@ -123,13 +125,14 @@ before(async () => {
     { node: standalone, side: sideOf(standalone), link: await linkOf(standalone), action: 'promote' },
     { node: joined, side: sideOf(host), link: await linkOf(joined), action: 'failover' },
   ]
+  await inBothModes(({ side }) => side.call('admin-security', { op: 'create-acls', acls: [LOCAL] }))
   for (const topic of [...STOPPED, 'running']) {
     await source.createTopic(topic)
     await write(source, topic)
     await inBothModes(({ link }) => link.mirror(topic))
   }
   // The joined mirrors have their fences by now, whose ALLOW on `public` equals the source's.
-  await source.call('admin-security', { op: 'create-acls', acls: [...KEPT, ...REVOKED] })
+  await source.call('admin-security', { op: 'create-acls', acls: [...KEPT, ...REVOKED, LOCAL] })
   await inBothModes(destination =>
     eventually(async () => strictEqual((await listOf(destination)).data.length, KEPT.length + REVOKED.length), soon),
   )
@@ -147,14 +150,17 @@ test('a stop leaves the synced ACLs in force, without another ACL sync', { skip 
   }),
 )
 
-test('revocations at the source reach only the running mirror, also after a crash', { skip }, async () => {
+test('revocations at the source reach only the running mirror, also after a crash [stopped-acls: standalone, joined] [own-acls: standalone, joined]', {
+  skip,
+}, async () => {
   await source.call('admin-security', { op: 'create-acls', acls: ADDED })
-  await source.call('admin-security', { op: 'delete-acls', filters: REVOKED })
+  await source.call('admin-security', { op: 'delete-acls', filters: [LOCAL, ...REVOKED] })
   await inBothModes(async destination => {
     await withholds(destination, WITHHELD)
     await eventually(async () => doesNotMatch(await aclsOf(destination.side), /User:leaver/), soon)
     await destination.node.crash()
     await withholds(destination, WITHHELD)
+    match(await aclsOf(destination.side), /User:local/)
     await applicationWorks(destination)
   })
 })

@@ -89,7 +89,9 @@ const assertSameConfigs = (source: TopicSide, address: string, of: { topic: stri
   )
 
 for (const version of ['2.8.2', '3.9.2'] as const)
-  test(`a topic promoted from Kafka ${version} keeps its defaults and its timestamp limit`, { skip }, async () => {
+  test(`a topic promoted from Kafka ${version} keeps its defaults and its timestamp limit [configs: standalone, joined]`, {
+    skip,
+  }, async () => {
     const source = sources[version]
     const [plain, limited] = [`plain-${version}`, `limited-${version}`]
     await source.createTopic(plain)
@@ -107,7 +109,9 @@ for (const version of ['2.8.2', '3.9.2'] as const)
     }
   })
 
-test('generated values arrive intact at creation and through the sync, and survive a promote', { skip }, async t => {
+test('generated values arrive intact at creation and through the sync, and survive a promote [configs: standalone, joined]', {
+  skip,
+}, async t => {
   const seed = chosenSeed()
   t.diagnostic(`LOCKSTEP_SEED=${seed}`)
   const random = seededRandom(seed)

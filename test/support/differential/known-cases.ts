@@ -1,5 +1,8 @@
 /** Fixed histories in which the source removes a marker or a tombstone while the mirror is paused. */
+import { ok } from 'node:assert/strict'
+import { hasFailed, keepsDeletedKeys } from './compare.ts'
 import { compacted, type History, type Step } from './history.ts'
+import { Wave, type WaveOptions } from './wave.ts'
 
 export interface KnownCase extends History {
   readonly incident: 'lost_marker' | 'lost_tombstone'
@@ -49,3 +52,22 @@ export const knownCases: readonly KnownCase[] = [
     rounds: pausedBetween([write('a', 'b')], [write('c', '-a', 'd'), { op: 'expire', offset: 3 }]),
   },
 ]
+
+/** Each mirror must end equal to its source, with its incident and a complete repair. */
+export async function compareKnownCases(options: WaveOptions, cases: readonly KnownCase[]): Promise<void> {
+  const wave = new Wave(options, cases)
+  await wave.create()
+  await wave.playRound(0)
+  await wave.caughtUp()
+  await wave.playRound(1)
+  await wave.finish()
+  wave.assertNoFailures()
+  for (const { topic, incident } of cases) {
+    const seen = wave.observations.get(`${topic}-0`)
+    ok(
+      seen?.events.some(({ event }) => event === incident),
+      `${topic} has no ${incident} incident`,
+    )
+    ok(seen && !hasFailed(seen) && !keepsDeletedKeys(seen), `${topic} was not repaired`)
+  }
+}

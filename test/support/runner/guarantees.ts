@@ -8,9 +8,15 @@ import { repositoryRoot } from '../cache.ts'
 
 export const MODES = ['standalone', 'joined', 'client'] as const
 
+export const guaranteesPage = (): string => readFileSync(join(repositoryRoot, 'docs/guarantees.md'), 'utf8')
+
+const rowsOf = (page: string) => Array.from(page.matchAll(/^\| `([a-z-]+)` \|(.*)\|$/gm))
+
+export const guaranteeIds = (page = guaranteesPage()): string[] => rowsOf(page).map(([, id = '']) => id)
+
 /** `ID: MODE` for each cell that promises something. */
-export function promisedCells(page = readFileSync(join(repositoryRoot, 'docs/guarantees.md'), 'utf8')): string[] {
-  return Array.from(page.matchAll(/^\| `([a-z-]+)` \|(.*)\|$/gm)).flatMap(([, id, rest = '']) => {
+export function promisedCells(page = guaranteesPage()): string[] {
+  return rowsOf(page).flatMap(([, id, rest = '']) => {
     const cells = rest.split('|').slice(-MODES.length)
     return MODES.filter((_, index) => !/^ (\[?No\b|n\/a)/.test(cells[index] ?? '')).map(mode => `${id}: ${mode}`)
   })

@@ -103,7 +103,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'failback/joined-restore': { tests: /a topic of Java brokers is cut/ },
   'failback/joined-reverse': { without: /killed at which step/ },
   'failover/applications': { tests: /^joined mode/ },
-  'failover/cutover': { without: /SYNCED only while/ },
+  'failover/cutover': { without: /restored if their group is deleted/ },
   'failover/degraded-handover': {
     without: /death of the coordinator|a node and a broker are down|after the kill switch/,
   },

@@ -1,14 +1,15 @@
-/** A standalone destination and a joined one, for suites that run each case in both modes. */
+/** A standalone destination, a joined one and one in client mode, for suites that run each case in several modes. */
 import { eventually } from '../eventually.ts'
 import type { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
 import { startJoinedNode } from '../kafka/joined-node.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import type { Opened } from '../opened.ts'
+import { writeSecretKey } from '../security/secret-key-file.ts'
 import { TopicSide } from './topic-side.ts'
 
 export interface ModeDestination {
-  readonly mode: 'standalone' | 'joined'
+  readonly mode: 'standalone' | 'joined' | 'client'
   readonly node: LockstepNode
   /** The broker that leads a topic after a promote. */
   readonly side: TopicSide
@@ -35,6 +36,21 @@ export async function startBothModes(
     { mode: 'standalone', node: standalone, side: new TopicSide(driver, standalone) },
     { mode: 'joined', node: joined, side: kafkaSide(driver, cluster) },
   ]
+}
+
+/** One node, and one Kafka broker without an authorizer. */
+export async function startClientMode(opened: Opened, driver: JavaDriver): Promise<ModeDestination> {
+  const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
+  const properties = {
+    'destination.bootstrap.servers': cluster.bootstrap,
+    // After a crash, the node waits for the session and the requests of its previous incarnation.
+    'destination.request.timeout.ms': '8000',
+    'lockstep.client.session.timeout.ms': '6000',
+    'lockstep.secret.key.file': await writeSecretKey(opened),
+  }
+  const node = await opened.add(LockstepNode.start({ clusterId: cluster.clusterId, properties }))
+  await eventually(() => node.rest.call('GET', '/links'))
+  return { mode: 'client', node, side: kafkaSide(driver, cluster) }
 }
 
 export const kafkaSide = (driver: JavaDriver, cluster: KafkaCluster): TopicSide =>

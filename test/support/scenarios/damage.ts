@@ -1,7 +1,9 @@
-// Damage on the disk of a source; used by suites.
+// Damage on the disk of a source or a mirror; used by suites.
+import { ok } from 'node:assert/strict'
 import { open, readFile, truncate } from 'node:fs/promises'
 import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { crc32c } from '../../../src/protocol/batches/crc32c.ts'
 import type { TopicSide } from './topic-side.ts'
 
 /** Flips a bit of the last byte of a partition's first batch on the disk of the source; doing it again repairs it. */
@@ -30,4 +32,22 @@ export async function loseLastBatch(source: TopicSide, topic: string, partition:
   const last = [...batchesIn(await readFile(file))].at(-1)
   if (last === undefined) throw new Error(`${file} holds no batch`)
   await truncate(file, last.position)
+}
+
+/** Changes a record of the second batch, and corrects the CRC. Resolves to the batch's base offset. */
+export async function alterSecondBatch(files: readonly string[]): Promise<number> {
+  const log = await open(files[0] ?? '', 'r+')
+  try {
+    const bytes = await log.readFile()
+    const [, batch] = batchesIn(bytes)
+    ok(batch)
+    const { position, sizeBytes, baseOffset } = batch
+    const whole = bytes.subarray(position, position + sizeBytes)
+    whole[sizeBytes - 5] = (whole[sizeBytes - 5] ?? 0) ^ 1
+    whole.writeUInt32BE(crc32c(whole.subarray(21)), 17)
+    await log.write(whole, 0, sizeBytes, position)
+    return baseOffset
+  } finally {
+    await log.close()
+  }
 }

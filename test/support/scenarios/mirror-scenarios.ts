@@ -5,6 +5,7 @@ import { eventually } from '../eventually.ts'
 import { JavaError } from '../java/driver.ts'
 import type { KafkaVersion } from '../kafka/jars.ts'
 import { skipWithout } from '../requirements.ts'
+import { chosenDestination } from './destination.ts'
 import { assertEqualTopics, waitUntilInSync } from './equality.ts'
 import { failOverWithOpen, failOverWithoutSource } from './failover.ts'
 import { type MirrorFixture, startMirrorFixture } from './mirror-fixture.ts'
@@ -12,7 +13,11 @@ import { type SourceTopic, sourceTopics } from './source-topics.ts'
 import type { ProduceArgs, TopicSide } from './topic-side.ts'
 
 /** Defines the tests; they run in order and share one source, one node and one link: the world that `start` gives. */
-export function mirrorScenarios(version: KafkaVersion, start = () => startMirrorFixture(version)): void {
+export function mirrorScenarios(
+  version: KafkaVersion,
+  start = () => startMirrorFixture(version),
+  mode = chosenDestination() ? 'joined' : 'standalone',
+): void {
   const skip = skipWithout('java')
   let started: MirrorFixture | undefined
   const fixture = () => started ?? fail()
@@ -24,7 +29,7 @@ export function mirrorScenarios(version: KafkaVersion, start = () => startMirror
   /** All at once: most of the time one waits for the cleaner, for markers, for flushes. */
   let mirrored: ReadonlyMap<SourceTopic, Promise<void>> | undefined
   for (const topic of sourceTopics) {
-    test(`a mirror of ${topic.about} equals its source in Kafka ${version}`, { skip }, async () => {
+    test(`a mirror of ${topic.about} equals its source in Kafka ${version} [bytes: ${mode}]`, { skip }, async () => {
       const { sides, link } = fixture()
       mirrored ??= new Map(sourceTopics.map(each => [each, fillAndMirror(fixture(), each)]))
       await mirrored.get(topic)
@@ -47,9 +52,13 @@ export function mirrorScenarios(version: KafkaVersion, start = () => startMirror
   test('kills and DeleteRecords during mirroring leave an equal mirror', { skip }, () => killAndDeleteLive(fixture()))
   test('records deleted before they were mirrored become a hole', { skip }, () => overtakenByDeletion(fixture()))
   test('a source that dies and comes back is followed on', { skip }, () => sourceRecovers(fixture()))
-  test('a mirror refuses clients with a policy violation', { skip }, () => refuseClients(fixture()))
-  test('failover ends open transactions and lets clients write on', { skip }, () => failOverWithOpen(fixture()))
-  test('failover needs no source', { skip }, () => failOverWithoutSource(fixture()))
+  test(`a mirror refuses clients with a policy violation [read-only: ${mode}]`, { skip }, () =>
+    refuseClients(fixture()),
+  )
+  test(`failover ends open transactions and lets clients write on [stop-markers: ${mode}]`, { skip }, () =>
+    failOverWithOpen(fixture()),
+  )
+  test(`failover needs no source [failover: ${mode}]`, { skip }, () => failOverWithoutSource(fixture()))
 }
 
 function fillAndMirror({ sides, link }: MirrorFixture, topic: SourceTopic): Promise<void> {

@@ -200,7 +200,7 @@ for (const [step, silence] of [
   ['DRAINING', 'silence'],
   ['PROMOTING', 'configSilence'],
 ] as const)
-  test(`a source that is silent in ${step} does not delay the rollback, and its late response promotes nothing`, async () => {
+  test(`a source that is silent in ${step} does not delay the rollback, and its late response promotes nothing [rollback: standalone, joined, client]`, async () => {
     const fixture = await mirroring()
     await begin(fixture, { ...quick, timeoutMs: 3000 })
     const response = Promise.withResolvers<void>()
