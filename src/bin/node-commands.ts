@@ -115,6 +115,7 @@ export const RUN_NODES: readonly CommandRow[] = [
       { flags: '--source-command-config <file>', text: 'Kafka client properties for the source', completes: 'files' },
       { flags: '--prefix <text>', text: 'what MirrorMaker has added to the names of topics, such as east.' },
       { flags: '--pattern <regex>', text: 'select only the source topics whose whole name matches' },
+      { flags: '--skip-synced-groups', text: 'leave a group that is at least as far at the source to the offset sync' },
     ],
     examples: ['import record-offsets offsets.json --source-bootstrap-server east:9092 --bootstrap-server west:9092'],
     load: async () => (await import('./offsets-commands.ts')).recordOffsetsCommand,

@@ -8,6 +8,8 @@ import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import { counted } from '../cli/words.ts'
 import { messageOf } from '../core/errors.ts'
+import { listed } from '../core/listed.ts'
+import { mirrorTopicIds } from '../migration/link-states.ts'
 import {
   commitOffsets,
   parseRecordedOffsets,
@@ -21,17 +23,19 @@ interface RecordOptions extends ClusterOptions {
   readonly sourceCommandConfig?: string
   readonly prefix?: string
   readonly pattern?: string
+  readonly skipSyncedGroups?: boolean
 }
 
 export const recordOffsetsCommand: CommandAction<RecordOptions> = async (context, [file = ''], options) => {
   const { prefix = '', sourceBootstrapServer: bootstrapServer, sourceCommandConfig: commandConfig } = options
   const isSelected = matcherOf(options.pattern ?? '.*')
-  const recorded = await withCluster({ bootstrapServer, commandConfig }, source =>
-    withCluster(options, target => recordOffsets({ source, target }, { prefix, isSelected })),
+  const selection = { prefix, isSelected, skipsSynced: options.skipSyncedGroups === true }
+  const recorded = await withCluster({ bootstrapServer, commandConfig, flag: '--source-command-config' }, source =>
+    withCluster(options, target => recordOffsets({ source, target }, selection)),
   )
   if (recorded.topics.length === 0)
     throw new Error(
-      "no topic of the target has the name of a source topic. Set --prefix to MirrorMaker's, such as east.",
+      "no topic of the target has the name of a source topic, except mirrors. Set --prefix to MirrorMaker's, such as east.",
     )
   // After the topics are deleted, an earlier file is the only record of the positions.
   await writeFile(file, `${JSON.stringify(recorded, undefined, 2)}\n`, { flag: 'wx' }).catch(error => {
@@ -42,7 +46,11 @@ export const recordOffsetsCommand: CommandAction<RecordOptions> = async (context
     const unread = rows.reduce((sum, row) => sum + row.unread_only_at_target, 0)
     return unread > 0 ? `Group "${group}" has not read ${counted(unread, 'record')} that only the target has.` : []
   })
-  const synced = groups.filter(([, rows]) => rows.some(row => row.is_also_at_source))
+  const synced = groups.filter(([, rows]) => rows.some(row => row.is_also_at_source)).map(([group]) => group)
+  const bothWarning =
+    `These groups have offsets at the source too: ${listed(synced)}. ` +
+    'If they read at the target, exclude them from the offset sync, which would move them and can skip records. ' +
+    'If MirrorMaker only syncs them, record again with --skip-synced-groups.'
   printReport(context, {
     lines: [
       `Recorded ${counted(groups.length, 'group')} in ${file}.`,
@@ -51,21 +59,16 @@ export const recordOffsetsCommand: CommandAction<RecordOptions> = async (context
       ...recorded.topics.map(({ topic, offsets_only_at_target: count }) => `- ${topic}${onlyAtTargetText(count)}`),
     ],
     data: recorded,
-    warnings: [
-      ...losses,
-      ...synced.map(([group]) => `Group "${group}" has older offsets at the source. Exclude it from the offset sync.`),
-    ],
+    warnings: [...losses, ...(synced.length > 0 ? [bothWarning] : [])],
   })
   if (losses.length > 0) throw new PartlyFailed('Let those groups read on, and record again before you delete a topic.')
 }
 
 function repeatsText(rows: RecordedOffsets['offsets']): string {
-  if (rows.some(row => row.repeats_at_most === null))
-    return 'reads a partition again from its start, for lack of a match'
-  return `repeats at most ${counted(
-    rows.reduce((sum, row) => sum + (row.repeats_at_most ?? 0), 0),
-    'record',
-  )}`
+  const repeats = rows.reduce((sum, row) => sum + row.repeats_at_most, 0)
+  const unmatched = rows.flatMap(({ topic, partition, is_matched }) => (is_matched ? [] : `${topic}-${partition}`))
+  const cause = unmatched.length > 0 ? `. It reads ${listed(unmatched)} from the start, for lack of a match` : ''
+  return `repeats at most ${counted(repeats, 'record')}${cause}`
 }
 
 function onlyAtTargetText(count: number | null): string {
@@ -90,7 +93,10 @@ interface CommitOptions extends ClusterOptions {
 export const commitOffsetsCommand: CommandAction<CommitOptions> = async (context, [file = ''], options) => {
   const { prefix, dryRun = false } = options
   const recorded = readRecorded(file)
-  const groups = await withCluster(options, cluster => commitOffsets(cluster, recorded, { prefix, dryRun }))
+  const groups = await withCluster(options, async cluster => {
+    const mirrorIds = await mirrorTopicIds(cluster, await cluster.topics())
+    return await commitOffsets(cluster, recorded, { prefix, dryRun, mirrorIds })
+  })
   const verb = dryRun ? 'would commit' : 'committed'
   const lines = groups.map(
     ({ group, committed, error }) => `${group}: ${error ?? `${verb} ${counted(committed, 'offset')}`}.`,

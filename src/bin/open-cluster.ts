@@ -7,15 +7,27 @@ import { readCommandConfig } from '../node/command-config.ts'
 export interface ClusterOptions {
   readonly bootstrapServer: string
   readonly commandConfig?: string | undefined
+  /** The option that gives `commandConfig`. */
+  readonly flag?: string
 }
 
 /** The connections are closed when `use` ends. */
 export async function withCluster<T>(
-  { bootstrapServer, commandConfig }: ClusterOptions,
+  { bootstrapServer, commandConfig, flag = '--command-config' }: ClusterOptions,
   use: (cluster: HostCluster) => Promise<T>,
 ): Promise<T> {
   const cluster = await readCommandConfig(commandConfig)
     .then(properties => new HostCluster(properties.set('bootstrap.servers', bootstrapServer)))
     .catch(error => Promise.reject(new UsageError(messageOf(error))))
-  return await use(cluster).finally(() => cluster.close())
+  try {
+    // A listener with TLS or SASL closes a plaintext connection without a reason.
+    if (commandConfig === undefined)
+      await cluster.topics([]).catch(cause => {
+        const remedy = `If the cluster needs TLS or SASL, pass client properties in ${flag}.`
+        throw new Error(`${messageOf(cause).replace(/\.$/, '')}. ${remedy}`, { cause })
+      })
+    return await use(cluster)
+  } finally {
+    await cluster.close()
+  }
 }

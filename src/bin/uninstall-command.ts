@@ -2,6 +2,8 @@
 import type { CommandAction } from '../cli/command-row.ts'
 import { confirm } from '../cli/context.ts'
 import { printReport } from '../cli/output.ts'
+import { counted } from '../cli/words.ts'
+import { listed } from '../core/listed.ts'
 import { formatAcl } from '../link/ports/acl-names.ts'
 import { findTraces, removeTraces, type Traces } from '../migration/uninstall.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
@@ -25,9 +27,13 @@ export const uninstall: CommandAction<Options> = (context, _args, options) =>
     printReport(context, {
       lines: items.length === 0 ? ['There is nothing of Lockstep to remove.'] : [heading, ...items],
       data: { dry_run: dryRun, node_ids: nodes, groups, acls: acls.map(formatAcl), topics },
-      warnings: otherAcls.map(acl => `The nodes did not create this ACL, so it stays: ${formatAcl(acl)}`),
+      warnings: otherAcls.length === 0 ? [] : [keptText(otherAcls)],
     })
   })
+
+const keptText = (acls: Traces['otherAcls']): string =>
+  `Kept ${counted(acls.length, 'ACL')} on names that start with __lockstep, which the nodes did not create. ` +
+  `The principals are ${listed([...new Set(acls.map(({ principal }) => principal))])}.`
 
 const itemsOf = ({ nodes, groups, acls, topics }: Traces): string[] => [
   ...nodes.map(id => `- The registration of node ${id}`),

@@ -33,6 +33,7 @@ const RECORDED: RecordedOffsets = {
     partition: 0,
     source_offset: 5,
     repeats_at_most: 0,
+    is_matched: true,
     unread_only_at_target: 0,
     is_also_at_source: false,
   })),
@@ -41,7 +42,7 @@ const RECORDED: RecordedOffsets = {
 test('the start and the end of a partition are read once for all groups', async () => {
   const { cluster, lookups } = fakeCluster('new')
   deepEqual(
-    await commitOffsets(cluster, RECORDED, { prefix: undefined, dryRun: true }),
+    await commitOffsets(cluster, RECORDED, { prefix: undefined, dryRun: true, mirrorIds: new Set(['new']) }),
     GROUPS.map(group => ({ group, committed: 1, error: null })),
   )
   equal(lookups.length, 2)

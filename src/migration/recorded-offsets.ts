@@ -13,6 +13,7 @@ import { batchesIn } from '../protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../protocol/batches/records-of.ts'
 import { MetadataApi } from '../protocol/messages/03-metadata.ts'
 import { type Copy, firstSharedOffset, type PartitionLog, type SeenRecord, sourcePosition } from './group-positions.ts'
+import { mirrorTopicIds } from './link-states.ts'
 
 const Count = Type.Integer({ minimum: 0 })
 const MaybeCount = Type.Union([Count, Type.Null()])
@@ -33,7 +34,9 @@ const RecordedOffsets = Type.Object({
       topic: Type.String(),
       partition: Count,
       source_offset: Count,
-      repeats_at_most: MaybeCount,
+      repeats_at_most: Count,
+      /** False if the group starts at the log start offset, for lack of a matching record. */
+      is_matched: Type.Boolean(),
       /** The offsets that the group has not read, and that the source has deleted. */
       unread_only_at_target: Count,
       is_also_at_source: Type.Boolean(),
@@ -69,14 +72,19 @@ interface CopiedPartition extends Copy {
   readonly sharedFrom: number | null
 }
 
+interface Selection {
+  /** What MirrorMaker has added to the names. */
+  readonly prefix: string
+  readonly isSelected: (sourceTopic: string) => boolean
+  /** Leaves out a position if its group is at least as far at the source. */
+  readonly skipsSynced?: boolean
+}
+
 const CONCURRENT_READS = 16
 const READ_BYTES = 256 * 1024
 
-/** Only reads. `prefix` is what MirrorMaker has added to the names. Rejects if a group has members. */
-export async function recordOffsets(
-  clusters: Clusters,
-  selection: { readonly prefix: string; readonly isSelected: (sourceTopic: string) => boolean },
-): Promise<RecordedOffsets> {
+/** Only reads. Rejects if a group has members. */
+export async function recordOffsets(clusters: Clusters, selection: Selection): Promise<RecordedOffsets> {
   const { source, target } = clusters
   const partitions = await copiedPartitions(clusters, selection)
   const byName = new Map(partitions.map(one => [`${one.topic.name}-${one.partition}`, one]))
@@ -91,19 +99,25 @@ export async function recordOffsets(
     if (committed.length === 0) return []
     if (await target.retrying(() => target.hasMembers(group)))
       throw new Error(`group "${group}" has members at the target, so its position still changes. Stop them first`)
-    const atSource = await source.retrying(() => source.groupOffsets(group))
+    const atSource = await source
+      .retrying(() => source.groupOffsets(group))
+      .catch(error => {
+        const reason = messageOf(error).replace('--command-config', '--source-command-config')
+        throw new Error(`group "${group}" at the source: ${reason}`)
+      })
     const rows: RecordedOffset[] = []
     for (const { copy, position } of committed) {
-      const { offset, repeats } = await sourcePosition(copy, position)
+      const { offset, repeats, isMatched } = await sourcePosition(copy, position)
       const there = atSource.find(({ topic, partition }) => topic === copy.sourceTopic && partition === copy.partition)
-      // The group reads at the source, and the link's offset sync moves it.
-      if (there && there.offset >= offset) continue
+      // A group of the same name can read in both clusters, so only the operator knows whose position this is.
+      if (selection.skipsSynced && there && there.offset >= offset) continue
       rows.push({
         group,
         topic: copy.topic.name,
         partition: copy.partition,
         source_offset: offset,
         repeats_at_most: repeats,
+        is_matched: isMatched,
         unread_only_at_target: Math.max(0, (copy.sharedFrom ?? 0) - Math.max(position, copy.target.start)),
         is_also_at_source: there !== undefined,
       })
@@ -123,7 +137,7 @@ export async function recordOffsets(
 
 async function copiedPartitions(
   { source, target }: Clusters,
-  { prefix, isSelected }: Parameters<typeof recordOffsets>[1],
+  { prefix, isSelected }: Selection,
 ): Promise<CopiedPartition[]> {
   const [sourceTopics, targetTopics] = await Promise.all([source.topics(), target.topics()])
   const [sourceId, targetId] = await Promise.all([clusterIdOf(source), clusterIdOf(target)])
@@ -131,7 +145,9 @@ async function copiedPartitions(
   const isSame = (one: HostTopic, other: HostTopic): boolean =>
     one.name === other.name && one.topicId === other.topicId && (one.topicId !== ZERO_UUID || sourceId === targetId)
   const originals = new Map(sourceTopics.map(topic => [prefix + topic.name, topic]))
+  const mirrors = await mirrorTopicIds(target, targetTopics)
   const wanted = targetTopics
+    .filter(({ topicId }) => !mirrors.has(topicId))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap(topic => {
       const original = originals.get(topic.name)
@@ -195,11 +211,19 @@ export interface GroupResult {
   readonly error: string | null
 }
 
-/** Never lowers an offset, so it can be repeated. `prefix` is the link's, if it is not MirrorMaker's. */
+interface CommitOptions {
+  /** The link's, if it is not MirrorMaker's. */
+  readonly prefix: string | undefined
+  readonly dryRun: boolean
+  /** Source offsets would skip records on any other topic. */
+  readonly mirrorIds: ReadonlySet<string>
+}
+
+/** Never lowers an offset, so it can be repeated. */
 export async function commitOffsets(
   cluster: HostCluster,
   { topics, offsets }: RecordedOffsets,
-  { prefix, dryRun }: { readonly prefix: string | undefined; readonly dryRun: boolean },
+  { prefix, dryRun, mirrorIds }: CommitOptions,
 ): Promise<GroupResult[]> {
   const present = new Map((await cluster.topics()).map(topic => [topic.name, topic]))
   const recorded = new Map(topics.map(row => [row.topic, row]))
@@ -210,6 +234,11 @@ export async function commitOffsets(
     if (!topic || partition >= topic.partitions.length) throw new Error(`${name}-${partition} has no mirror yet`)
     if (topic.topicId === recorded.get(old)?.topic_id)
       throw new Error(`"${name}" is still MirrorMaker's topic. Delete it, and let the link mirror it`)
+    if (!mirrorIds.has(topic.topicId))
+      throw new Error(
+        `"${name}" is not a mirror, or these credentials may not read Lockstep's topics. ` +
+          'If MirrorMaker or a client has created it again, delete it, and let the link mirror it',
+      )
     const key = `${name}-${partition}`
     const log = logs.get(key) ?? openLog(cluster, { topic: name, partition, isolation: 'read_uncommitted' })
     logs.set(key, log)

@@ -1,13 +1,15 @@
 /** The states in which `uninstall` refuses. The first-and-last-steps suite runs it against Kafka. */
-import { doesNotThrow, throws } from 'node:assert/strict'
+import { deepEqual, doesNotThrow, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Uuid } from '../core/uuid.ts'
+import type { HostCluster } from '../kill-switch/host-cluster.ts'
 import type { StateRecord } from '../link/ports/index.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { versioned } from '../link/state/records/keyed-record.ts'
 import { coordinatorStateRecord, decodeStateRecord, tombstone } from '../link/state/records/record-codec.ts'
 import { encodeStateKey, linkKey } from '../link/state/records/state-key.ts'
-import { requireNoLinks } from './uninstall.ts'
+import { ErrorCode } from '../protocol/errors.ts'
+import { findTraces, requireNoLinks } from './uninstall.ts'
 
 function check(...records: StateRecord[]): void {
   const state = new DesiredState()
@@ -26,4 +28,34 @@ test('an unreadable record may be a link, unless it has been deleted', () => {
   throws(() => check(link(0)), /whether the cluster has a link: its state record is unreadable/)
   throws(() => check({ key: Buffer.from('x'), value: Buffer.from('y') }), /a record key of 1 bytes is unreadable/)
   doesNotThrow(() => check(link(99), tombstone(KEY)))
+})
+
+/** Brokers 1 and 2 run. ACLs hide every topic but the state topic, which is empty. */
+function clusterWith(replicaNodes: readonly number[], errorCode: number = ErrorCode.NONE): HostCluster {
+  const partitions = [{ replicaNodes, isrNodes: [1, 2], leaderId: 1 }]
+  const kafka = {
+    listOffsets: async () => new Map(),
+    readBatches: async () => ({ records: Buffer.alloc(0) }),
+    describeAcls: async () => [],
+  }
+  const cluster = {
+    kafka,
+    brokerIds: [1, 2],
+    send: async () => ({ topics: [{ errorCode }] }),
+    topics: async () => [{ name: '__lockstep_state', partitions }],
+    configs: async () => new Map(),
+    groups: async () => [],
+    retrying: (work: () => unknown) => work(),
+  }
+  return cluster as unknown as HostCluster
+}
+
+test('topics that ACLs hide are unknown, and a stopped Kafka broker is not taken for a node', async () => {
+  deepEqual((await findTraces(clusterWith([1001, 1, 2]))).nodes, [1001])
+  await rejects(findTraces(clusterWith([1001, 1, 2], ErrorCode.TOPIC_AUTHORIZATION_FAILED)), /cannot list all topics/)
+  for (const replicas of [
+    [1001, 1, 3, 2],
+    [1001, 3, 1, 2],
+  ])
+    await rejects(findTraces(clusterWith(replicas)), /broker 3 is not running/)
 })

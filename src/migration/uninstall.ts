@@ -2,23 +2,23 @@
 import { type Acl, exactFilter } from '../client/acl-requests.ts'
 import { deleteTopics } from '../client/topic-requests.ts'
 import { listed } from '../core/listed.ts'
-import { ZERO_UUID } from '../core/uuid.ts'
+import { randomUuid, ZERO_UUID } from '../core/uuid.ts'
 import { isProbe } from '../destination/client/fence/default-access.ts'
 import { storedGrants } from '../destination/client/fence/kept-access.ts'
 import { clientStateTopicName, nodesGroupId } from '../destination/client/members/names.ts'
-import { readState } from '../destination/client/members/read-state.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
 import { checkCall, checkResult, type HostCluster, type HostTopic } from '../kill-switch/host-cluster.ts'
 import { fetchLinkState } from '../kill-switch/link-state.ts'
 import { topicsWithoutRunningNodes } from '../kill-switch/running-nodes.ts'
-import { DesiredState } from '../link/state/desired-state.ts'
-import { decodeStateRecord } from '../link/state/records/record-codec.ts'
+import type { DesiredState } from '../link/state/desired-state.ts'
 import { recordKinds } from '../link/state/records/state-key.ts'
 import { aclKey } from '../metadata/acl.ts'
 import { ErrorCode } from '../protocol/errors.ts'
+import { MetadataApi } from '../protocol/messages/03-metadata.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
 import { DeleteGroupsApi } from '../protocol/messages/42-delete-groups.ts'
 import { UnregisterBrokerApi } from '../protocol/messages/64-unregister-broker.ts'
+import { clientModeState } from './link-states.ts'
 
 export interface Traces {
   /** The broker ids of joined nodes. */
@@ -36,6 +36,7 @@ const STOP_THEM = 'Stop all Lockstep nodes first.'
 
 /** Changes nothing. Rejects if a node runs, a link exists, or either is unknown. */
 export async function findTraces(cluster: HostCluster): Promise<Traces> {
+  await requireAllTopicsVisible(cluster)
   const all = await cluster.topics()
   const topics = all.map(({ name }) => name).filter(name => name.startsWith(OWN_PREFIX))
   const nodes = topics.includes(stateTopicName) ? await joinedNodes(cluster) : []
@@ -53,7 +54,15 @@ export async function findTraces(cluster: HostCluster): Promise<Traces> {
   }
 }
 
-/** Clients cannot see which registration is a node's. But without links, only a node has no other topic's replica. */
+/** Kafka leaves the topics that a principal may not describe out of a list, but refuses a request that names one. */
+async function requireAllTopicsVisible(cluster: HostCluster): Promise<void> {
+  const topics = [stateTopicName, clientStateTopicName, `any-${randomUuid()}`].map(name => ({ name }))
+  const response = await cluster.send('any', MetadataApi, { topics, allowAutoTopicCreation: false })
+  if (response.topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED))
+    throw new Error("cannot list all topics. Use a super user in --command-config, or grant Describe on the topic '*'.")
+}
+
+/** Clients cannot see which registration is a node's. Without links, a node has replicas only of its own topics. */
 async function joinedNodes(cluster: HostCluster): Promise<number[]> {
   const all = await topicsWithoutRunningNodes(cluster, [], STOP_THEM)
   requireNoLinks(await cluster.retrying(() => fetchLinkState(cluster)))
@@ -68,16 +77,21 @@ async function joinedNodes(cluster: HostCluster): Promise<number[]> {
           'Start it if it is a Kafka broker. If it is a Lockstep node, reassign those partitions.',
       )
   }
-  return stopped.sort((a, b) => a - b)
+  // ACLs can hide the other topics of a Kafka broker. Only the first replica of the state topic is sure to be a node.
+  const [node] = own.filter(({ name }) => name === stateTopicName).flatMap(replicasOf)
+  const broker = stopped.find(id => id !== node)
+  if (broker !== undefined)
+    throw new Error(
+      `broker ${broker} is not running. Start it if it is a Kafka broker. ` +
+        'If it is a Lockstep node, start another node, and run `lockstep node drain` and `lockstep node unregister`.',
+    )
+  return stopped
 }
 
 async function clientGrants(cluster: HostCluster): Promise<Acl[]> {
-  const { kafka } = cluster
   if (await cluster.retrying(() => cluster.hasMembers(nodesGroupId)))
     throw new Error(`a node in client mode is running. ${STOP_THEM}`)
-  const { records, stored } = await readState({ ...kafka.options, client: kafka })
-  const state = new DesiredState()
-  for (const record of records) state.apply(decodeStateRecord(record))
+  const { state, stored } = await clientModeState(cluster)
   requireNoLinks(state)
   return storedGrants(stored)
 }

@@ -148,6 +148,9 @@ async function recordOffsets(migration: Migration, firsts: readonly number[]) {
   await commit('at-end', ...each(COPIED))
   await commit('twins', TWINS.from + 2, TWINS.from, TWINS.to - 1)
   await commit('slow', 40, 0, 20)
+  // A group of the same name that is further at the source must not take the place of the target's.
+  const atSource = { group: `${sourceTopic}-middle`, offsets: { [`${sourceTopic}-0`]: (firsts[0] ?? 0) + COPIED } }
+  deepEqual(Object.values(await site.there.call<object>('admin-groups', { op: 'alter-offsets', ...atSource })), ['ok'])
   const record = prefix === '' ? steps.record : `${steps.record} --prefix ${prefix}`
   const early = record.replace('offsets.json', 'early.json')
   match(await runRefused(early, 3), /has 100 records that the source has deleted.*-slow" has not read 60/)
@@ -155,6 +158,7 @@ async function recordOffsets(migration: Migration, firsts: readonly number[]) {
   match(await runRefused(early, 2), /it exists/)
   const report = (await run(record)).replace(/\s+/g, ' ')
   match(report, /Recorded 4 groups.*-middle: repeats at most 0 records/)
+  match(report, /have offsets at the source too: \S+-middle\./)
   const repeats = new Map([...report.matchAll(/(\S+): repeats at most (\d+)/g)].map(([, id, n]) => [id, Number(n)]))
   const listed = [...(report.split('mirrors replace:')[1] ?? '').matchAll(/ - (\S+)/g)].map(([, name]) => name)
   deepEqual(listed, [topic])
@@ -162,14 +166,22 @@ async function recordOffsets(migration: Migration, firsts: readonly number[]) {
 }
 
 /** Steps 4 to 6. Each command refuses to run too early. */
-async function replaceTopic({ sourceTopic, topic, run, runRefused }: Migration, node: LockstepNode): Promise<void> {
+async function replaceTopic(
+  { sourceTopic, topic, prefix, run, runRefused }: Migration,
+  node: LockstepNode,
+): Promise<void> {
   await run(`export LOCKSTEP_URL=${node.rest.origin}`)
   match(await runRefused(steps.commit, 3), /is still MirrorMaker's topic/)
   match(await eventually(() => runRefused(previewApply, 3), WAIT), new RegExp(`cannot mirror \\S*${sourceTopic}`))
-  await run(steps.deleteTopics, { TOPIC: topic.replaceAll('.', '\\.') })
+  const deleteTopic = () => run(steps.deleteTopics, { TOPIC: topic.replaceAll('.', '\\.') })
+  await deleteTopic()
+  await eventually(() => site.here.createTopic(topic, { partitions: PARTITIONS.length }), WAIT)
+  await eventually(async () => match(await runRefused(steps.commit, 3), /is not a mirror/), WAIT)
+  await eventually(deleteTopic, WAIT)
   await eventually(() => run(steps.apply), WAIT)
   await eventually(() => run(steps.commit), WAIT)
   match(await run(steps.commit), /-middle: committed 0 offsets/)
+  match(await runRefused(`${steps.record} --prefix '${prefix}'`, 1), /no topic of the target .* except mirrors/)
   await eventually(async () => deepEqual(await endsOf(site.here, topic), await endsOf(site.there, sourceTopic)), WAIT)
 }
 

@@ -1,0 +1,27 @@
+/** Reads the link state of a cluster in any mode, for the commands that need no node. */
+import { clientStateTopicName } from '../destination/client/members/names.ts'
+import { readState } from '../destination/client/members/read-state.ts'
+import { stateTopicName } from '../destination/state-topic.ts'
+import type { HostCluster, HostTopic } from '../kill-switch/host-cluster.ts'
+import { fetchLinkState } from '../kill-switch/link-state.ts'
+import { DesiredState } from '../link/state/desired-state.ts'
+import { decodeStateRecord } from '../link/state/records/record-codec.ts'
+
+export async function clientModeState({
+  kafka,
+}: HostCluster): Promise<{ state: DesiredState; stored: ReadonlyMap<string, Buffer> }> {
+  const { records, stored } = await readState({ ...kafka.options, client: kafka })
+  const state = new DesiredState()
+  for (const record of records) state.apply(decodeStateRecord(record))
+  return { state, stored }
+}
+
+/** The ids of the topics that are mirrors, stopped ones too. `topics` are all those that the principal may describe. */
+export async function mirrorTopicIds(cluster: HostCluster, topics: readonly HostTopic[]): Promise<ReadonlySet<string>> {
+  const has = (topic: string): boolean => topics.some(({ name }) => name === topic)
+  const states = [
+    ...(has(stateTopicName) ? [await cluster.retrying(() => fetchLinkState(cluster))] : []),
+    ...(has(clientStateTopicName) ? [(await clientModeState(cluster)).state] : []),
+  ]
+  return new Set(states.flatMap(state => Array.from(state.mirrors(), ({ topicId }) => topicId)))
+}
