@@ -20,7 +20,7 @@ const STATUS_TOPIC_TAKEN =
  */
 export async function connectToDestination(
   { client: { destination, statusTopic }, clusterId: expectedClusterId, linkAccess }: ClientNodeSettings,
-  environment: Pick<BrokerPoolOptions, 'clock' | 'random' | 'logger'>,
+  environment: Pick<BrokerPoolOptions, 'clock' | 'random' | 'logger' | 'dialFor'>,
 ): Promise<{ client: KafkaClient; clusterId: string }> {
   // As in Kafka, these two lists apply to every client of the process. The others restrict only links.
   const access = { allowedUrls: linkAccess.allowedUrls, allowedAssertionFiles: linkAccess.allowedAssertionFiles }

@@ -4,19 +4,11 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { systemClock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { systemRandom } from '../../core/random.ts'
-import { openClientDestination } from '../../destination/client/client-destination.ts'
 import { nodeIdOf } from '../../destination/client/members/assignment.ts'
 import { clientInboxTopicName, clientStateTopicName } from '../../destination/client/members/names.ts'
-import { openMembers } from '../../destination/client/members/open-members.ts'
-import { startOwnRetention } from '../../destination/client/own-retention.ts'
-import { linkRetentionGate } from '../../destination/link-retention-gate.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
-import type { Engine } from '../../link/index.ts'
-import type { Destination, DestinationTopic } from '../../link/ports/index.ts'
 import { emptyImage } from '../../metadata/metadata-image.ts'
-import { NodeCallService } from '../calls/node-call-service.ts'
-import { NodeCalls } from '../calls/node-calls.ts'
-import { NodeForwarding } from '../calls/node-forwarding.ts'
+import type { MetricsSource } from '../../rest/ports.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
 import { withOtherNodesHealth } from '../calls/other-nodes-health.ts'
 import { linkEngine } from '../link-engine.ts'
@@ -30,6 +22,7 @@ import { clientModeAddresses } from '../tunnel-addresses.ts'
 import { awaitDestination } from './await-destination.ts'
 import { CLIENT_MODE_GUARANTEE, clientHealth, clientModeMetrics, clientNodes } from './client-nodes.ts'
 import { type ClientNodeSettings, connectToDestination } from './destination-client.ts'
+import { type ClientLinks, openLinks } from './open-links.ts'
 import { clientAclAdmin } from './rest/acl-admin.ts'
 import { ClientClusterAdmin } from './rest/cluster-admin.ts'
 import { ClientGroupAdmin } from './rest/group-admin.ts'
@@ -46,7 +39,7 @@ interface Start {
   readonly clusterId: string
 }
 
-type Links = Awaited<ReturnType<typeof openLinks>>
+type Links = ClientLinks & Awaited<ReturnType<typeof linkEngine>> & { readonly sources: MetricsSource }
 
 /** Waits for an unavailable destination, and rejects with any other problem. What was started is in `startup`. */
 export async function startClientNode(
@@ -59,7 +52,7 @@ export async function startClientNode(
   const { client, clusterId, links } = await awaitDestination({ ...shared, settings, startup }, async attempt => {
     const connected = await connectToDestination(settings, shared)
     attempt.onStop('destination client', () => connected.client.close())
-    return { ...connected, links: await openLinks({ ...connected, settings, environment, startup: attempt }) }
+    return { ...connected, links: await openNodeLinks({ ...connected, settings, environment, startup: attempt }) }
   })
   const restUrl = await serveRest({ settings, environment, startup, client, clusterId }, links)
   await links.members.start(advertisedUrl(settings.rest, restUrl))
@@ -68,73 +61,26 @@ export async function startClientNode(
   return { clusterId, kafkaAddresses: [], restUrl, close: () => startup.stop() }
 }
 
-async function openLinks({ settings, environment: { logger }, startup, client }: Start) {
-  const mode = settings.client
-  const shared = { client, clock, random, logger }
-  const nodeId = nodeIdOf(identityOf(settings.rest))
-  const { ofRequests, ofProposals } = await nodeSignatures(settings)
-  const { statusTopic, sessionTimeoutMs, unsignedPolicy } = mode
-  const members = await openMembers({
-    ...shared,
-    nodeId,
-    signatures: ofProposals,
-    statusTopic,
-    sessionTimeoutMs,
-    unsignedPolicy,
-  })
-  let closeDestination = async (): Promise<void> => {}
-  // The appender must outlive the membership, which drains it.
-  startup.onStop('destination', () => closeDestination())
-  startup.onStop('group of nodes', () => members.close())
-  const { membership, stateLog, statusLog, relay } = members
-  const forwarding = new NodeForwarding({ nodeId, signatures: ofRequests, cluster: membership, clock })
-  const nodes = new NodeCalls({ nodeId, cluster: membership, term: () => stateLog.leadership.term, forwarding, relay })
-  const { principal, allowsIfNoAcl, hasAclFence, appender } = mode
-  const destination = await openClientDestination({
-    ...shared,
-    members,
-    principal,
-    allowsIfNoAcl,
-    hasAclFence,
-    appender,
-    finishAt: (id, requests) => nodes.finish(id, requests),
-  })
-  closeDestination = () => destination.close()
+async function openNodeLinks({ settings, environment: { logger }, startup, client }: Start): Promise<Links> {
   const sources = sourceMetrics()
-  const { engine, tunnels } = await linkEngine({
-    settings,
-    stateLog,
-    statusLog,
-    destination,
-    nodes,
+  const links = await openLinks({
+    mode: settings.client,
+    nodeId: nodeIdOf(identityOf(settings.rest)),
+    signatures: await nodeSignatures(settings),
+    client,
+    startup,
+    openEngine: (ports, membership) =>
+      linkEngine({
+        ...ports,
+        settings,
+        addresses: clientModeAddresses(membership, client.pool),
+        observe: sources.observe,
+      }),
     clock,
     random,
     logger,
-    addresses: clientModeAddresses(membership, client.pool),
-    observe: sources.observe,
   })
-  startup.onStop('link engine', () => engine.stop())
-  const retention = startOwnRetention({
-    ...shared,
-    destination,
-    mirrors: () => mirrorsWithOwnRetention(engine, destination),
-    intendedConfigs: topicId => engine.fences.trueConfigs(topicId),
-  })
-  startup.onStop('retention', async () => retention.cancel())
-  const { finishCalls } = destination
-  const nodeCalls = new NodeCallService({ terms: membership, engine: engine.nodeService, finishCalls })
-  relay.serve(({ name, body }, from) => nodeCalls.respond(name, body, from))
-  return { members, destination, engine, tunnels, forwarding, nodeCalls, sources }
-}
-
-function mirrorsWithOwnRetention(engine: Engine, destination: Destination): DestinationTopic[] {
-  const { mayDelete } = linkRetentionGate(
-    (topicId, topic) => engine.writeStatus(topicId, topic),
-    () => undefined,
-  )
-  return (engine.replayed ? engine.listMirrors({ link: undefined, status: 'ACTIVE' }) : [])
-    .flatMap(mirror => destination.topic(mirror.mirrorTopicName) ?? [])
-    .filter(({ topicId, name }) => mayDelete(topicId, name))
+  return { ...links, sources }
 }
 
 /** Resolves to the URL that it listens on. */
