@@ -9,18 +9,43 @@ import type { Clock } from '../../../core/clock.ts'
  */
 const DOUBT_MS = 5 * 60_000
 
+/** What ends the wait for the late requests. */
+type Wait =
+  | { readonly kind: 'over' }
+  | { readonly kind: 'timed'; readonly untilMs: number }
+  /** All of them are this node's, and it has sent nothing since. A log that ends at `completeAt` has them all. */
+  | { readonly kind: 'timed-or-complete'; readonly untilMs: number; readonly completeAt: number }
+
+/**
+ * What the late requests can hit.
+ *
+ * - `batches`: the leader has appended a batch of this node at the expected offset. So every earlier gap is full, and
+ *   no other node has reached the next one.
+ * - `gaps`: the log may move without this node, also into the next gap.
+ * - `everything`: one of them carries markers, which no sequence refuses.
+ */
+type Reach = 'batches' | 'gaps' | 'everything'
+
+type ReachEvent = 'appended' | 'inherited' | 'moved' | 'lost batches' | 'lost markers'
+
+const toGaps = { batches: 'gaps', gaps: 'gaps', everything: 'everything' } as const
+
+const nextReach: Readonly<Record<ReachEvent, Readonly<Record<Reach, Reach>>>> = {
+  appended: { batches: 'batches', gaps: 'batches', everything: 'batches' },
+  inherited: toGaps,
+  moved: toGaps,
+  'lost batches': toGaps,
+  'lost markers': { batches: 'everything', gaps: 'everything', everything: 'everything' },
+}
+
 export class LateRequests {
   readonly #clock: Clock
   readonly #quietMs: number
-  #untilMs = Number.NEGATIVE_INFINITY
-  #ownUntilMs = Number.NEGATIVE_INFINITY
-  /** The log end offset that proves that all of them have been appended, if there is one. */
-  #completeAt: number | undefined
+  #wait: Wait = { kind: 'over' }
+  #reach: Reach = 'batches'
+  /** The requests of this node: when their wait ends by time, and the highest offset at which one would end. */
+  #own = { untilMs: Number.NEGATIVE_INFINITY, endOffset: 0 }
   #inheritedUntilMs = Number.NEGATIVE_INFINITY
-  /** The highest offset at which one of this node's would end. */
-  #lostEnd = 0
-  #mayHitGap = false
-  #hasMarkers = false
 
   /** `quietMs` is the longest time that a request is assumed to take to reach the log. */
   constructor(clock: Clock, quietMs: number) {
@@ -35,22 +60,22 @@ export class LateRequests {
 
   /** True if one of them is this node's. */
   get hasOwn(): boolean {
-    return this.remainingMs > 0 && this.#clock.monotonicMs() < this.#ownUntilMs
+    return this.remainingMs > 0 && this.#clock.monotonicMs() < this.#own.untilMs
   }
 
   /** How long the writer must wait before it fills an offset gap. */
   get gapWaitMs(): number {
-    return this.#mayHitGap ? this.remainingMs : 0
+    return this.#reach === 'batches' ? 0 : this.remainingMs
   }
 
   /** True if one of them carries markers, which no sequence refuses. */
   get hasMarkers(): boolean {
-    return this.#hasMarkers
+    return this.#reach === 'everything'
   }
 
   /** True if one of this node's would end above this offset. */
   endsAbove(offset: number): boolean {
-    return this.#lostEnd > offset
+    return this.#own.endOffset > offset
   }
 
   /**
@@ -59,49 +84,53 @@ export class LateRequests {
    */
   mayExtend(end: number, isGuarded: boolean): boolean {
     const sinceMs = this.#clock.monotonicMs() - DOUBT_MS
-    return sinceMs < this.#inheritedUntilMs || (sinceMs < this.#ownUntilMs && (!isGuarded || this.endsAbove(end)))
+    return sinceMs < this.#inheritedUntilMs || (sinceMs < this.#own.untilMs && (!isGuarded || this.endsAbove(end)))
   }
 
   /** The previous owner can send until its lease ends. */
   inherit(leaseEndMs: number): void {
     this.#inheritedUntilMs = leaseEndMs + this.#quietMs
-    this.#untilMs = Math.max(this.#untilMs, this.#inheritedUntilMs)
-    this.#completeAt = undefined
-    this.#mayHitGap = true
+    this.#wait = { kind: 'timed', untilMs: Math.max(this.#untilMs, this.#inheritedUntilMs) }
+    this.#transition('inherited')
   }
 
   /** Requests of this node got no response. If they are all appended, the log ends at `endOffset`. */
   lost(endOffset: number, kind: 'batches' | 'markers'): void {
-    this.#lostEnd = Math.max(this.#lostEnd, endOffset)
-    this.#hasMarkers ||= kind === 'markers'
-    this.#completeAt = this.remainingMs > 0 ? undefined : endOffset
-    this.#ownUntilMs = this.#extend()
-    this.#mayHitGap = true
+    const untilMs = this.#extendedMs
+    this.#wait =
+      this.remainingMs > 0 ? { kind: 'timed', untilMs } : { kind: 'timed-or-complete', untilMs, completeAt: endOffset }
+    this.#own = { untilMs, endOffset: Math.max(this.#own.endOffset, endOffset) }
+    this.#transition(`lost ${kind}`)
   }
 
   /** From now on, the log end no longer shows whose request was appended. */
   sending(): void {
-    this.#completeAt = undefined
+    if (this.#wait.kind === 'timed-or-complete') this.#wait = { kind: 'timed', untilMs: this.#wait.untilMs }
   }
 
-  /**
-   * The leader has appended a batch of this node at the expected offset. So every earlier gap is full, and no other
-   * node has reached the next one.
-   */
+  /** The leader has appended a batch of this node at the expected offset. */
   appended(): void {
-    this.#mayHitGap = false
-    this.#hasMarkers = false
+    this.#transition('appended')
   }
 
   /** The log end has moved without a response to this node. */
   moved(logEndOffset: number): void {
-    if (logEndOffset === this.#completeAt) this.#untilMs = Number.NEGATIVE_INFINITY
-    else if (this.remainingMs > 0) this.#extend()
-    this.#mayHitGap = true
+    const wait = this.#wait
+    if (wait.kind === 'timed-or-complete' && logEndOffset === wait.completeAt) this.#wait = { kind: 'over' }
+    else if (wait.kind !== 'over' && this.remainingMs > 0) this.#wait = { ...wait, untilMs: this.#extendedMs }
+    this.#transition('moved')
   }
 
-  #extend(): number {
-    this.#untilMs = Math.max(this.#untilMs, this.#clock.monotonicMs() + this.#quietMs)
-    return this.#untilMs
+  get #untilMs(): number {
+    return this.#wait.kind === 'over' ? Number.NEGATIVE_INFINITY : this.#wait.untilMs
+  }
+
+  /** The end of a wait that also covers a request that was sent just now. */
+  get #extendedMs(): number {
+    return Math.max(this.#untilMs, this.#clock.monotonicMs() + this.#quietMs)
+  }
+
+  #transition(event: ReachEvent): void {
+    this.#reach = nextReach[event][this.#reach]
   }
 }

@@ -56,6 +56,15 @@ interface ProduceOptions {
   readonly signal: AbortSignal | undefined
 }
 
+/** What this node knows about the log end. Only `located` permits a write, and only `locate` leaves `unknown`. */
+type Position =
+  /** The log must be read. Below the last known end, it is still correct unless it has become shorter. */
+  | { readonly kind: 'unknown' }
+  /** As `unknown`, after a write whose result is not known. Another leader may have appended that at a lower offset. */
+  | { readonly kind: 'unconfirmed'; readonly leaderEpoch: number }
+  /** The end was read from this leader, or reached there by acknowledged writes. */
+  | { readonly kind: 'located'; readonly target: Target }
+
 /** The write must wait until no late request can arrive. */
 export class MustWait extends Error {
   readonly waitMs: number
@@ -77,12 +86,9 @@ export class LogCursor {
   readonly #late: LateRequests
   #tenureId: number | undefined
   #writing: Promise<unknown> | undefined
-  /** The leader at which the position was read. Undefined if the position is unknown. */
-  #target: Target | undefined
+  #position: Position = { kind: 'unknown' }
   /** The log end at the last known position, or -1. */
   #end = -1
-  /** The leader epoch of a write whose result is not known. */
-  #unconfirmedEpoch: number | undefined
   #producerId: bigint | undefined
   #producers: readonly ProducerState[] = []
   #sequence = 0
@@ -107,7 +113,7 @@ export class LogCursor {
   }
 
   get isLocated(): boolean {
-    return this.#target !== undefined && this.#isOwner()
+    return this.#position.kind === 'located' && this.#isOwner()
   }
 
   get leader(): number {
@@ -151,7 +157,7 @@ export class LogCursor {
   }
 
   forgetPosition(): void {
-    this.#target = undefined
+    if (this.#position.kind === 'located') this.#position = { kind: 'unknown' }
   }
 
   /** Begins a new tenure, if there is one, with current facts and no position. */
@@ -197,20 +203,20 @@ export class LogCursor {
     const stored = facts.get('producer')
     this.#producerId = stored && BigInt(stored.id)
     // A new leader may have lost records, and have appended the write in their place.
-    const isSameLog = logEndOffset >= this.#end && (this.#unconfirmedEpoch ?? target.leaderEpoch) === target.leaderEpoch
+    const mayBeReplaced = this.#position.kind === 'unconfirmed' && this.#position.leaderEpoch !== target.leaderEpoch
+    const isSameLog = logEndOffset >= this.#end && !mayBeReplaced
     if (logEndOffset < this.#end) {
       const details = { topic: target.topic, partition: target.partition, logEndOffset, acknowledged: this.#end }
       this.#options.logger.warn('the destination has lost acknowledged records, which are mirrored again', details)
     }
     if (!isSameLog) [this.#recordsEnd, this.#sealedAt] = [0, undefined]
     await this.#checkTail(target, { floor: Math.max(logStartOffset, isSameLog ? this.#end : 0), logEndOffset })
-    this.#unconfirmedEpoch = undefined
     const producer = producers.find(({ producerId }) => producerId === this.#producerId)
     this.#sequence = producer && producer.lastSequence >= 0 ? incrementSequence(producer.lastSequence, 1) : 0
     this.#lastTimestamp = Number(producer?.lastTimestamp ?? -1)
     this.#producers = producers
     this.#end = logEndOffset
-    this.#target = target
+    this.#position = { kind: 'located', target }
     this.permit()
   }
 
@@ -234,7 +240,6 @@ export class LogCursor {
   async produce(batches: Batches, options: ProduceOptions): Promise<void> {
     const errors = await this.#tracked(this.#sendBatches(batches, await this.register(), options))
     if (errors.length === 0) return
-    this.forgetPosition()
     const damage = errors.find(error => error instanceof LogDamaged)
     throw damage ? await this.#stored(damage) : errors[0]
   }
@@ -281,7 +286,7 @@ export class LogCursor {
     }
     await Promise.all(inFlight)
     if (isLost) this.#late.lost(sentEnd, 'batches')
-    if (errors.length > 0) this.#unconfirmedEpoch = target.leaderEpoch
+    if (errors.length > 0) this.#markUnconfirmed(target)
     return errors
   }
 
@@ -302,8 +307,7 @@ export class LogCursor {
       this.#late.sending()
     }
     const failed = (error: unknown) => {
-      this.forgetPosition()
-      this.#unconfirmedEpoch = target.leaderEpoch
+      this.#markUnconfirmed(target)
       if (mayArriveLate(error)) {
         this.#late.lost(this.#end + markers.count, 'markers')
         this.interruptions++
@@ -337,8 +341,7 @@ export class LogCursor {
   ): Promise<void> {
     const target = this.#located()
     const offset = this.#end
-    this.forgetPosition()
-    this.#unconfirmedEpoch = target.leaderEpoch
+    this.#markUnconfirmed(target)
     const [logEnd, bytes] = await Promise.all([
       seen?.logEnd ?? this.log.logEnd(target),
       isReplicated ? undefined : (seen?.bytes ?? this.log.read(target, { offset, maxBytes: count * MARKER_BYTES_MAX })),
@@ -351,8 +354,7 @@ export class LogCursor {
           'client has written to the partition, or a delayed marker has arrived',
       )
     if (logEnd !== offset + count || (bytes && [...batchesIn(bytes)].filter(isControl).length !== count)) return
-    this.#target = target
-    this.#unconfirmedEpoch = undefined
+    this.#position = { kind: 'located', target }
     this.#advance(logEnd)
   }
 
@@ -410,6 +412,10 @@ export class LogCursor {
     }
   }
 
+  #markUnconfirmed({ leaderEpoch }: Target): void {
+    this.#position = { kind: 'unconfirmed', leaderEpoch }
+  }
+
   #advance(logEndOffset: number): void {
     this.#end = logEndOffset
     this.log.learn({ logEndOffset })
@@ -451,8 +457,8 @@ export class LogCursor {
   }
 
   #located(): Target {
-    if (!this.#target) throw new Error('the log end must be read again')
-    return this.#target
+    if (this.#position.kind !== 'located') throw new Error('the log end must be read again')
+    return this.#position.target
   }
 }
 
