@@ -83,7 +83,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const { membership, store } = members
   const { clusterId } = await client.pool.metadata([])
   const likelyPrincipals = await likelyPrincipalsOf(client)
-  const changes = new ChangesInFlight(clock)
+  const [changes, commits] = [new ChangesInFlight(clock), new ChangesInFlight(clock)]
   // A node that was frozen must not fence a topic that another node has released in the meantime.
   const underLease: SendChange = send => {
     if (!membership.hasLease()) throw new Error('this node has no lease in the group of nodes at the moment')
@@ -117,7 +117,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const calls = new FinishCalls({ appender, membership, send: options.finishAt, clock })
   const admin = new TopicAdmin(client, cache, fence)
   const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
-  const groups = clientGroups({ client, mayWrite: coordinates, track: changes.track, clock, random })
+  const groups = clientGroups({ client, mayWrite: coordinates, commits, clock, random })
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
   const needsState = (): boolean => coordinates() || !membership.hasLease()
   const stateBrokers = new StateBrokers({ client, topics: cache.topics, needsState, hasOtherNodes, clock })
@@ -139,6 +139,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     membership.onChanged(onTopicsChanged),
     membership.onDrain(() => appender.drain()),
     membership.onDrain(() => changes.drain()),
+    membership.onDrain(() => commits.drain()),
   ]
   cache.start({
     onTopicsChanged,

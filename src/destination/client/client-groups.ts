@@ -6,13 +6,13 @@ import type { DestinationAdapter, DestinationGroups } from '../../link/ports/ind
 import { listGroupIds } from '../groups/group-listing.ts'
 import { GroupRequests } from '../groups/group-requests.ts'
 import { brokersOffsetRetention } from '../groups/offset-retention.ts'
-import type { SendChange } from './changes-in-flight.ts'
+import type { ChangesInFlight } from './changes-in-flight.ts'
 
 export interface ClientGroupsOptions {
   readonly client: KafkaClient
   /** False unless this node is the link coordinator. */
   readonly mayWrite: () => boolean
-  readonly track: SendChange
+  readonly commits: Pick<ChangesInFlight, 'track' | 'outlastLost'>
   readonly clock: Clock
   readonly random: Random
 }
@@ -21,22 +21,26 @@ type ClientGroups = Pick<DestinationAdapter, 'groups' | 'commitGroupOffsets' | '
   readonly shareGroups: DestinationGroups
 }
 
-export function clientGroups({ client, ...options }: ClientGroupsOptions): ClientGroups {
+/**
+ * The engine reads a group before it commits, and takes an offset that it did not write last for a client's. A read
+ * therefore waits for lost commits, or a late one would rewind the group and end its sync with a conflict.
+ */
+export function clientGroups({ client, commits, ...options }: ClientGroupsOptions): ClientGroups {
   const cluster = { kafkaBrokers: () => client.pool.brokers }
   const brokers = { ...client.connections, open: (brokerId: number) => client.pool.connectTo(brokerId) }
-  const requests = new GroupRequests({ ...options, cluster, brokers })
+  const requests = new GroupRequests({ ...options, track: commits.track, cluster, brokers })
   const retentionMs = brokersOffsetRetention({ cluster, brokers, clock: options.clock })
   return {
     groups: {
       groupIds: () => listGroupIds({ cluster, kind: 'committing' }, brokers),
-      offsets: groupId => requests.read(groupId),
+      offsets: groupId => commits.outlastLost().then(() => requests.read(groupId)),
       get retentionMs() {
         return retentionMs()
       },
     },
     shareGroups: {
       groupIds: () => listGroupIds({ cluster, kind: 'share' }, brokers),
-      offsets: groupId => requests.readShareStarts(groupId),
+      offsets: groupId => commits.outlastLost().then(() => requests.readShareStarts(groupId)),
     },
     commitGroupOffsets: (groupId, offsets) => requests.commit(groupId, offsets),
     setShareGroupOffsets: (groupId, offsets) => requests.setShareStarts(groupId, offsets),
