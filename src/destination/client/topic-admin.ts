@@ -14,6 +14,11 @@ import type { ClientFence } from './fence/client-fence.ts'
 type Failure = CreateTopicResult & { readonly ok: false }
 type Creation = ReturnType<typeof topicCreations>
 
+interface FailedValidation {
+  readonly failure: Failure
+  readonly hasResponse: boolean
+}
+
 export class TopicAdmin {
   readonly #cache: ClusterCache
   readonly #fence: ClientFence
@@ -35,7 +40,7 @@ export class TopicAdmin {
     const predecessor = this.#cache.topics.byName(name)
     // The cache may lack a new topic of this name, whose producers the fence would interrupt.
     const fenced = await this.#validated(request)
-    if ('ok' in fenced) return fenced
+    if ('failure' in fenced) return validateOnly ? fenced.failure : await this.#afterEarlierAttempts(name, fenced)
     if (validateOnly) return { ok: true, topic: { name, topicId: ZERO_UUID, partitions } }
     if (predecessor) this.#cache.topics.remove(predecessor)
     try {
@@ -66,7 +71,7 @@ export class TopicAdmin {
   }
 
   /** The request with the fence's configs, as far as the cluster accepts them. */
-  async #validated(request: TopicRequest): Promise<TopicRequest | Failure> {
+  async #validated(request: TopicRequest): Promise<TopicRequest | FailedValidation> {
     let last: ApiError | undefined
     try {
       const found = await this.#fence.configs.configsOf(request.configs, async configs => {
@@ -74,10 +79,29 @@ export class TopicAdmin {
         last = await this.#validate({ ...request, configs })
         return last
       })
-      return 'refusal' in found ? failureOf(found.refusal) : { ...request, configs: found.configs }
+      return 'refusal' in found
+        ? { failure: failureOf(found.refusal), hasResponse: true }
+        : { ...request, configs: found.configs }
     } catch (error) {
-      return last ? failureOf(last) : { ok: false, reason: 'failed', message: messageOf(error) }
+      const failure: Failure = last ? failureOf(last) : { ok: false, reason: 'failed', message: messageOf(error) }
+      return { failure, hasResponse: last !== undefined }
     }
+  }
+
+  /**
+   * A fenced name shows that an earlier attempt may have created the topic. After a final failure the engine would
+   * withdraw the creation, and leave that topic behind its fence without a mirror.
+   */
+  async #afterEarlierAttempts(name: string, { failure, hasResponse }: FailedValidation): Promise<Failure> {
+    const { topics } = this.#cache
+    if (failure.reason === 'exists' || !this.#fence.acls.isFenced(name)) return failure
+    const isAbsent =
+      hasResponse &&
+      (await topics.refresh(name).then(
+        () => topics.byName(name) === undefined,
+        () => false,
+      ))
+    return isAbsent ? failure : { ...failure, reason: 'unknown' }
   }
 
   async #learn({ name, partitions, configs }: TopicRequest): Promise<CreateTopicResult> {

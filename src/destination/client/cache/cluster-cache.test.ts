@@ -81,6 +81,26 @@ test('a creation whose response was lost has an unknown outcome, and stays fence
   deepEqual([result.ok || result.reason, [...bench.stored.keys()]], ['unknown', ['fence/orders']])
 })
 
+// The engine withdrew the creation, and the topic of the first attempt stayed behind its fence without a mirror.
+test('a repeated creation whose validation has no response is still unknown', async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const reasonOf = async (name: string) => {
+    const request = { name, partitions: 1, replicationFactor: 1, configs: new Map() }
+    const result = await destination.createTopic(request, { validateOnly: false })
+    return result.ok || result.reason
+  }
+  let isDown = false
+  bench.interceptions.set(CreateTopicsApi.key, (_response, _broker, { validateOnly }: { validateOnly: boolean }) => {
+    isDown ||= !validateOnly
+    if (isDown) throw new ConnectionError('closed', 'the connection was closed')
+  })
+  deepEqual(
+    [await reasonOf('orders'), await reasonOf('orders'), await reasonOf('new')],
+    ['unknown', 'unknown', 'failed'],
+  )
+})
+
 test('defaults come from the brokers, and one that differs calls for an override', async t => {
   const bench = await ClientBench.start(t)
   bench.interceptions.set(DescribeConfigsApi.key, ({ results: [first] }: DescribeConfigsResponse, brokerId) => {
