@@ -100,6 +100,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const fence = new ClientFence({
     cache,
     store,
+    changes,
     principal,
     likelyPrincipals,
     client,
@@ -114,7 +115,10 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       ? { ...options.appender.fillPolicy, acceptsFillers: true }
       : options.appender.fillPolicy
   const appender = openAppender({ ...options.appender, client, membership, store, topics, fillPolicy, clock, logger })
-  const calls = new FinishCalls({ appender, membership, send: options.finishAt, clock })
+  // The owner of a partition changes the cleanup policy for records without a key, which must not follow the release.
+  const finish: ClientAppender['finish'] = (...request) =>
+    appender.finish(...request).finally(() => changes.outlastLost())
+  const calls = new FinishCalls({ appender: { finish }, membership, send: options.finishAt, clock })
   const admin = new TopicAdmin(client, cache, fence)
   const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
   const groups = clientGroups({ client, mayWrite: coordinates, commits, clock, random })

@@ -12,6 +12,7 @@ import { type AclBinding, type AclRefusal, type ClusterAcls, fenceAllowOf } from
 import { aclKey } from '../../../metadata/acl.ts'
 import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
+import type { ChangesInFlight } from '../changes-in-flight.ts'
 import type { Store } from '../members/members.ts'
 import { clientStateTopicName } from '../members/names.ts'
 import { StoredValues } from '../stored-values.ts'
@@ -34,6 +35,7 @@ import { WithheldGrants } from './withheld-grants.ts'
 export interface AclFenceOptions {
   readonly cache: Pick<ClusterCache, 'acls' | 'facts' | 'topics' | 'pollAcls'>
   readonly store: Store
+  readonly changes: Pick<ChangesInFlight, 'outlastLost'>
   /** The link's principal, if the operator has named it. */
   readonly principal: string | undefined
   /** The principals that the link's credentials suggest. The brokers may map them to other names. */
@@ -344,6 +346,8 @@ export class AclFence {
   async #release(topics: readonly string[]): Promise<void> {
     const released = new Set(topics.filter(topic => this.isFenced(topic)))
     if (released.size === 0) return
+    // A CreateAcls request without a response could arrive after the release, and keep clients out for good.
+    await this.#options.changes.outlastLost()
     const mirrors = this.#denied.keys().filter(topic => !released.has(topic))
     await this.#withheld.release([...released], mirrors)
     const denies = [...released].flatMap(topic => this.#deniesOf(topic))

@@ -1,6 +1,7 @@
 /** The configs and ACLs of a mirror in client mode, from its creation to its release. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ManualClock } from '../../../core/fakes/manual-clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../../metadata/acl.ts'
@@ -8,6 +9,7 @@ import { AclOperation } from '../../../metadata/authorizer.ts'
 import { ConfigResourceType, configOverrides } from '../../../metadata/metadata-image.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
+import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import type { ClientDestination } from '../client-destination.ts'
 import { ClientBench, createMirror, release } from '../fakes/client-bench.ts'
 import { denyWrite } from './fence-rules.ts'
@@ -249,4 +251,21 @@ test('a creation that fails, and a mirror that is deleted, leave no fence', asyn
   await destination.poll()
   await destination.fence?.forget('orders')
   deepEqual([bench.acls(), [...bench.stored.keys()]], [[allow('app', '*')], []])
+})
+
+// The request can still be in the network or in a broker's queue. After the release, nothing would revert it.
+test('a release waits until a change without a response is too old to arrive', async t => {
+  const bench = await ClientBench.start(t)
+  const clock = new ManualClock()
+  const destination = await bench.open({ clock })
+  const topicId = await createMirror(destination, 'orders')
+  bench.interceptions.set(IncrementalAlterConfigsApi.key, () => Promise.reject(new Error('the connection was reset')))
+  await rejects(destination.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']])))
+  bench.interceptions.clear()
+  const released = release(destination, topicId)
+  await clock.advance(9999)
+  equal(overridesOf(bench, 'orders')['retention.ms'], '-1')
+  await clock.advance(1)
+  await released
+  equal(overridesOf(bench, 'orders')['retention.ms'], undefined)
 })

@@ -1,5 +1,4 @@
 /** The write fence of client mode: the configs that keep a mirror exact, and the ACLs that keep it read-only. */
-import type { Clock } from '../../../core/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type {
   AclBinding,
@@ -11,7 +10,7 @@ import type {
 } from '../../../link/ports/index.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import { AclFence, type AclFenceOptions } from './acl-fence.ts'
-import { ConfigFence } from './config-fence.ts'
+import { ConfigFence, type ConfigFenceOptions } from './config-fence.ts'
 
 type Listener = (topicIds: readonly Uuid[]) => void
 
@@ -25,9 +24,9 @@ export class ClientFence implements ExternalFence, FenceAdmin {
   readonly #released = new Set<Uuid>()
   readonly #listeners = new Set<Listener>()
 
-  constructor(options: AclFenceOptions & { readonly cache: ClusterCache; readonly clock: Clock }) {
+  constructor(options: AclFenceOptions & ConfigFenceOptions) {
     this.#cache = options.cache
-    this.configs = new ConfigFence(options.cache, options.store, options.clock)
+    this.configs = new ConfigFence(options)
     this.releases = this.configs.releases
     this.acls = new AclFence(options)
     this.overriddenConfigs = this.configs.keys

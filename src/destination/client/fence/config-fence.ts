@@ -15,6 +15,7 @@ import {
 import { type ConfigTarget, changeConfigs } from '../../config-changes.ts'
 import { type PlannedRelease, ReleaseValidator } from '../../release-checks.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
+import type { ChangesInFlight } from '../changes-in-flight.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
 
@@ -56,10 +57,18 @@ interface TopicState {
   readonly refusals: Map<string, { readonly refused: readonly RefusedConfig[]; readonly untilMs: number }>
 }
 
+export interface ConfigFenceOptions {
+  readonly cache: ClusterCache
+  readonly store: Store
+  readonly changes: Pick<ChangesInFlight, 'outlastLost'>
+  readonly clock: Clock
+}
+
 export class ConfigFence {
   readonly keys: ReadonlySet<string>
   readonly releases: ReleaseValidator
   readonly #cache: ClusterCache
+  readonly #changes: ConfigFenceOptions['changes']
   readonly #clock: Clock
   readonly #fixed: Configs
   /** The partitions that are copying records without a key, which a compacted topic rejects. */
@@ -67,7 +76,8 @@ export class ConfigFence {
   readonly #topics = new Map<Uuid, TopicState>()
   readonly #limits = new Map<string, number>()
 
-  constructor(cache: ClusterCache, store: Store, clock: Clock) {
+  constructor({ cache, store, changes, clock }: ConfigFenceOptions) {
+    this.#changes = changes
     this.#cache = cache
     this.#clock = clock
     this.#fixed = new Map([...fixedConfigs].filter(([key]) => cache.defaultConfig(key) !== undefined))
@@ -159,6 +169,8 @@ export class ConfigFence {
   /** Sets the intended configs, or the nearest that the cluster accepts. Resolves to warnings. */
   release(topic: DestinationTopic, intended: Configs): Promise<string[]> {
     return this.#stateOf(topic.topicId).queue.run(async () => {
+      // A change without a response could arrive after the release, and override a config for good.
+      await this.#changes.outlastLost()
       // An earlier link coordinator may have changed them since this node's last poll.
       await this.#cache.configs.load(topic)
       const behind = new Set<number>()
