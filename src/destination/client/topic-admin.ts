@@ -10,6 +10,7 @@ import { requireSuccess } from '../controller-batches.ts'
 import { type TopicRequest, topicCreations, topicGrowths } from './cache/admin-requests.ts'
 import type { ClusterCache } from './cache/cluster-cache.ts'
 import type { ClientFence } from './fence/client-fence.ts'
+import { AclsRefused } from './fence/fence-rules.ts'
 
 type Failure = CreateTopicResult & { readonly ok: false }
 type Creation = ReturnType<typeof topicCreations>
@@ -38,23 +39,28 @@ export class TopicAdmin {
     const { name, partitions } = request
     const { acls } = this.#fence
     const predecessor = this.#cache.topics.byName(name)
+    // Only an earlier attempt fences a name. It may have created the topic, or its request may still arrive.
+    const isRepeated = !validateOnly && acls.isFenced(name)
     // The cache may lack a new topic of this name, whose producers the fence would interrupt.
     const fenced = await this.#validated(request)
-    if ('failure' in fenced) return validateOnly ? fenced.failure : await this.#afterEarlierAttempts(name, fenced)
+    if ('failure' in fenced) return isRepeated ? await this.#ofRepeatedAttempt(name, fenced) : fenced.failure
     if (validateOnly) return { ok: true, topic: { name, topicId: ZERO_UUID, partitions } }
     if (predecessor) this.#cache.topics.remove(predecessor)
     try {
       // The ACLs come first, so that clients can never write to the topic.
       await acls.guard(name)
     } catch (error) {
+      const message = messageOf(error)
+      if (isRepeated && !(error instanceof AclsRefused)) return { ok: false, reason: 'unknown', message }
       await acls.release(name)
-      return { ok: false, reason: 'failed', message: messageOf(error) }
+      return { ok: false, reason: 'failed', message }
     }
     const failure = await this.#create(fenced).then(
       result => (result.errorCode === ErrorCode.NONE ? undefined : failureOf(result)),
       (error): Failure => ({ ok: false, reason: 'unknown', message: messageOf(error) }),
     )
-    if (failure && failure.reason !== 'unknown') await acls.release(name)
+    const mayBeOurs = failure?.reason === 'unknown' || (isRepeated && failure?.reason === 'exists')
+    if (failure && !mayBeOurs) await acls.release(name)
     return failure ?? (await this.#learn(fenced))
   }
 
@@ -88,13 +94,10 @@ export class TopicAdmin {
     }
   }
 
-  /**
-   * A fenced name shows that an earlier attempt may have created the topic. After a final failure the engine would
-   * withdraw the creation, and leave that topic behind its fence without a mirror.
-   */
-  async #afterEarlierAttempts(name: string, { failure, hasResponse }: FailedValidation): Promise<Failure> {
+  /** After a final failure, the engine would withdraw the creation, and leave a fenced topic without a mirror. */
+  async #ofRepeatedAttempt(name: string, { failure, hasResponse }: FailedValidation): Promise<Failure> {
     const { topics } = this.#cache
-    if (failure.reason === 'exists' || !this.#fence.acls.isFenced(name)) return failure
+    if (failure.reason === 'exists') return failure
     const isAbsent =
       hasResponse &&
       (await topics.refresh(name).then(

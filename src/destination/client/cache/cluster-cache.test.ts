@@ -101,6 +101,20 @@ test('a repeated creation whose validation has no response is still unknown', as
   )
 })
 
+// The adapter removed the fence of a topic that the engine then made a mirror.
+test('a repeated creation keeps the fence if the request of the first one overtakes it', async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const request = { name: 'orders', partitions: 1, replicationFactor: 1, configs: new Map() }
+  bench.stored.set('fence/orders', Buffer.from('[]'))
+  bench.interceptions.set(CreateTopicsApi.key, async () => {
+    bench.interceptions.clear()
+    await bench.node.createTopic('orders')
+  })
+  const result = await destination.createTopic(request, { validateOnly: false })
+  deepEqual([result.ok || result.reason, [...bench.stored.keys()]], ['exists', ['fence/orders']])
+})
+
 test('defaults come from the brokers, and one that differs calls for an override', async t => {
   const bench = await ClientBench.start(t)
   bench.interceptions.set(DescribeConfigsApi.key, ({ results: [first] }: DescribeConfigsResponse, brokerId) => {
