@@ -79,9 +79,9 @@ export function topicCreations(client: KafkaClient, validateOnly: boolean): Comm
       withoutResponse--
       return served
     })
-    // A request whose response was lost may have created the topic that the next attempt found.
+    // A request whose response was lost may have created the topic, whatever error the next attempt got.
     return results.map(result =>
-      result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && withoutResponse > 0 && !validateOnly
+      result.errorCode !== ErrorCode.NONE && withoutResponse > 0 && !validateOnly
         ? { name: result.name, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: 'a response was lost' }
         : result,
     )

@@ -115,6 +115,20 @@ test('a repeated creation keeps the fence if the request of the first one overta
   deepEqual([result.ok || result.reason, [...bench.stored.keys()]], ['exists', ['fence/orders']])
 })
 
+test('a refusal after a lost response does not prove that the topic is absent', async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  bench.interceptions.set(CreateTopicsApi.key, (_response, _broker, { validateOnly }: { validateOnly: boolean }) => {
+    if (validateOnly) return
+    bench.interceptions.clear()
+    bench.policy = () => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: null })
+    throw new ConnectionError('closed', 'the connection was closed')
+  })
+  const request = { name: 'orders', partitions: 1, replicationFactor: 1, configs: new Map() }
+  const result = await destination.createTopic(request, { validateOnly: false })
+  deepEqual([result.ok || result.reason, [...bench.stored.keys()]], ['unknown', ['fence/orders']])
+})
+
 test('defaults come from the brokers, and one that differs calls for an override', async t => {
   const bench = await ClientBench.start(t)
   bench.interceptions.set(DescribeConfigsApi.key, ({ results: [first] }: DescribeConfigsResponse, brokerId) => {
