@@ -119,8 +119,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const finish: ClientAppender['finish'] = (...request) =>
     appender.finish(...request).finally(() => changes.outlastLost())
   const calls = new FinishCalls({ appender: { finish }, membership, send: options.finishAt, clock })
-  const admin = new TopicAdmin(client, cache, fence)
   const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
+  const admin = new TopicAdmin(client, cache, fence, coordinates)
   const groups = clientGroups({ client, mayWrite: coordinates, commits, clock, random })
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
   const needsState = (): boolean => coordinates() || !membership.hasLease()

@@ -27,11 +27,14 @@ export class TopicAdmin {
   readonly #create: Creation
   readonly #grow: ReturnType<typeof topicGrowths>
 
-  constructor(client: KafkaClient, cache: ClusterCache, fence: ClientFence) {
+  constructor(client: KafkaClient, cache: ClusterCache, fence: ClientFence, coordinates: () => boolean) {
     this.#cache = cache
     this.#fence = fence
     this.#validate = topicCreations(client, true)
-    this.#create = topicCreations(client, false)
+    this.#create = topicCreations(client, false, () => {
+      // The next link coordinator would take this node's topic for a client's, and remove its fence.
+      if (!coordinates()) throw new Error('this node is no longer the link coordinator')
+    })
     this.#grow = topicGrowths(client)
   }
 

@@ -70,10 +70,16 @@ async function changeTopics(
   return results
 }
 
-export function topicCreations(client: KafkaClient, validateOnly: boolean): Command<TopicRequest, NamedResult> {
+/** `permit` runs in the turn in which a request is sent, and throws to withhold it. */
+export function topicCreations(
+  client: KafkaClient,
+  validateOnly: boolean,
+  permit = (): void => {},
+): Command<TopicRequest, NamedResult> {
   const create = async (requests: readonly TopicRequest[]): Promise<readonly NamedResult[]> => {
     let withoutResponse = 0
     const results = await changeTopics(client, async (to, signal) => {
+      permit()
       withoutResponse++
       const served = await createTopics(to, requests, { validateOnly, signal })
       withoutResponse--

@@ -129,6 +129,17 @@ test('a refusal after a lost response does not prove that the topic is absent', 
   deepEqual([result.ok || result.reason, [...bench.stored.keys()]], ['unknown', ['fence/orders']])
 })
 
+test('a link coordinator that is deposed during a creation does not create the topic', async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  bench.interceptions.set(CreateTopicsApi.key, () => {
+    bench.leadership.term = undefined
+  })
+  const request = { name: 'orders', partitions: 1, replicationFactor: 1, configs: new Map() }
+  const result = await destination.createTopic(request, { validateOnly: false })
+  deepEqual([result.ok || result.reason, bench.node.controller.image.topicIds.has('orders')], ['unknown', false])
+})
+
 test('defaults come from the brokers, and one that differs calls for an override', async t => {
   const bench = await ClientBench.start(t)
   bench.interceptions.set(DescribeConfigsApi.key, ({ results: [first] }: DescribeConfigsResponse, brokerId) => {
