@@ -101,6 +101,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     cache,
     store,
     changes,
+    term: () => members.stateLog.leadership.term,
     principal,
     likelyPrincipals,
     client,

@@ -34,6 +34,7 @@ export class AclCache {
   #byTopic: Map<string, AclBinding[]> | undefined
   /** Grows when a change of this node begins and when it ends, so it is odd during one. */
   #version = 0
+  #lostDeletions = 0
 
   constructor(client: KafkaClient, propagation: Propagation, underLease: SendChange) {
     this.#client = client
@@ -44,6 +45,11 @@ export class AclCache {
 
   get access(): 'readable' | 'no-authorizer' | 'not-authorized' {
     return this.#access
+  }
+
+  /** Counts the deletions with an unknown result, after which the cache may show ACLs that are gone. */
+  get lostDeletions(): number {
+    return this.#lostDeletions
   }
 
   all(): AclBinding[] {
@@ -103,6 +109,9 @@ export class AclCache {
       this.#byTopic = undefined
       if (changed.length > 0) await this.#propagation.wait(brokerId => this.#shows(brokerId, changed, isPresent))
       return refused
+    } catch (error) {
+      if (!isPresent) this.#lostDeletions++
+      throw error
     } finally {
       this.#version++
     }

@@ -34,6 +34,8 @@ import { WithheldGrants } from './withheld-grants.ts'
 
 export interface AclFenceOptions {
   readonly cache: Pick<ClusterCache, 'acls' | 'facts' | 'topics' | 'pollAcls'>
+  /** The term in which this node is the link coordinator. */
+  readonly term: () => number | undefined
   readonly store: Store
   readonly changes: Pick<ChangesInFlight, 'outlastLost'>
   /** The link's principal, if the operator has named it. */
@@ -64,6 +66,8 @@ export class AclFence {
   readonly #queue = new SerialQueue()
   /** The call of `withdraw` that waits in the queue. */
   #withdrawal: Promise<void> | undefined
+  /** What was current when the fence last read the ACLs itself. */
+  #polled: { readonly term: number | undefined; readonly lostDeletions: number }
   /** One batcher keeps the order of the calls, so that an earlier `guard` cannot undo a release. */
   readonly #changes = new Batcher<readonly [topic: string, isFenced: boolean], readonly string[]>(changes =>
     this.#queue.run(async () => {
@@ -80,6 +84,7 @@ export class AclFence {
   constructor(options: AclFenceOptions) {
     this.#options = options
     this.#acls = options.cache.acls
+    this.#polled = { term: options.term(), lostDeletions: 0 }
     this.#denied = new StoredValues(options.store, 'fence/')
     const { principal, likelyPrincipals, client } = options
     const candidates = principal === undefined ? likelyPrincipals : [principal]
@@ -300,6 +305,7 @@ export class AclFence {
     grants: readonly AclBinding[] = [],
   ): Promise<AclBinding[]> {
     if (topics.length + coming.length === 0) return []
+    await this.#pollIfInDoubt()
     if (this.#createsFence) await this.#defaults.learn({ ifOld: topics.some(topic => !this.isFenced(topic)) })
     const own = this.#ownPrincipals()
     const missing = (this.#createsFence ? topics : [])
@@ -324,6 +330,19 @@ export class AclFence {
     )
     await this.#updateDenied(mistaken, 'delete')
     return missing
+  }
+
+  /**
+   * Since the last poll, the previous link coordinator may have synced a grant, or a request without a response may
+   * have deleted a DENY. A fence that followed the cache would then let that principal write.
+   */
+  async #pollIfInDoubt(): Promise<void> {
+    const { cache, changes } = this.#options
+    const [term, { lostDeletions }] = [this.#options.term(), this.#acls]
+    if (lostDeletions !== this.#polled.lostDeletions) await changes.outlastLost()
+    else if (term === this.#polled.term) return
+    await cache.pollAcls()
+    this.#polled = { term, lostDeletions }
   }
 
   /** Resolves to the refusals by topic. They must not hold up the other topics. */

@@ -9,6 +9,7 @@ import { AclOperation } from '../../../metadata/authorizer.ts'
 import { ConfigResourceType, configOverrides } from '../../../metadata/metadata-image.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
+import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
 import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import type { ClientDestination } from '../client-destination.ts'
 import { ClientBench, createMirror, release } from '../fakes/client-bench.ts'
@@ -268,4 +269,29 @@ test('a release waits until a change without a response is too old to arrive', a
   await clock.advance(1)
   await released
   equal(overridesOf(bench, 'orders')['retention.ms'], undefined)
+})
+
+test('a new link coordinator fences a mirror against a grant that its predecessor has just synced', async t => {
+  const bench = await ClientBench.start(t)
+  const [predecessor, destination] = [await bench.open(), await bench.open()]
+  await predecessor.createAcls([allow('app', 'ord', prefixed)])
+  bench.leadership.term = 2
+  await createMirror(destination, 'orders')
+  equal(bench.allows('app', 'WRITE', 'orders'), false)
+})
+
+test('a mirror is fenced although the response to the removal of an earlier fence was lost', async t => {
+  const bench = await ClientBench.start(t)
+  const clock = new ManualClock()
+  const destination = await bench.open({ clock })
+  await destination.createAcls([allow('app', 'ord', prefixed)])
+  const topicId = await createMirror(destination, 'orders')
+  bench.interceptions.set(DeleteAclsApi.key, () => Promise.reject(new Error('the connection was reset')))
+  await rejects(release(destination, topicId))
+  await bench.deleteTopic('orders')
+  const created = createMirror(destination, 'orders')
+  await clock.advance(10_000)
+  await clock.advance(10_000)
+  await created
+  equal(bench.allows('app', 'WRITE', 'orders'), false)
 })
