@@ -56,7 +56,7 @@ interface ProduceOptions {
   readonly signal: AbortSignal | undefined
 }
 
-/** What this node knows about the log end. Only `located` permits a write, and only `locate` leaves `unknown`. */
+/** What this node knows about the log end. A write needs a `target`, and only `locate` leaves `unknown`. */
 type Position =
   /** The log must be read. Below the last known end, it is still correct unless it has become shorter. */
   | { readonly kind: 'unknown' }
@@ -64,6 +64,8 @@ type Position =
   | { readonly kind: 'unconfirmed'; readonly leaderEpoch: number }
   /** The end was read from this leader, or reached there by acknowledged writes. */
   | { readonly kind: 'located'; readonly target: Target }
+  /** As `located`, but read while a late request could arrive. The end of the wait does not show that none has. */
+  | { readonly kind: 'provisional'; readonly target: Target }
 
 /** The write must wait until no late request can arrive. */
 export class MustWait extends Error {
@@ -113,7 +115,7 @@ export class LogCursor {
   }
 
   get isLocated(): boolean {
-    return this.#position.kind === 'located' && this.#isOwner()
+    return 'target' in this.#position && this.#isOwner()
   }
 
   get leader(): number {
@@ -123,6 +125,11 @@ export class LogCursor {
   /** How long a request without a response can still be appended. */
   get lateMs(): number {
     return this.#late.remainingMs
+  }
+
+  /** True if no late request can arrive, and none can have arrived since the position was read. */
+  get isSettled(): boolean {
+    return this.lateMs === 0 && this.#position.kind !== 'provisional'
   }
 
   /** The offset after the last one that was mirrored. */
@@ -157,7 +164,7 @@ export class LogCursor {
   }
 
   forgetPosition(): void {
-    if (this.#position.kind === 'located') this.#position = { kind: 'unknown' }
+    if ('target' in this.#position) this.#position = { kind: 'unknown' }
   }
 
   /** Begins a new tenure, if there is one, with current facts and no position. */
@@ -191,8 +198,10 @@ export class LogCursor {
   /** Reads the position from the leader, unless it is known. Rejects with LogDamaged if the log has a foreign batch. */
   async locate(): Promise<void> {
     await this.load()
+    if (this.#isOutdated()) this.forgetPosition()
     if (this.isLocated) return
     const { log, facts } = this
+    const kind = this.lateMs > 0 ? 'provisional' : 'located'
     const [target, settled] = await log.atLeader(async at => [at, await log.settled(at)] as const)
     const { logStartOffset, logEndOffset, producers } = settled
     log.learn(settled)
@@ -216,8 +225,9 @@ export class LogCursor {
     this.#lastTimestamp = Number(producer?.lastTimestamp ?? -1)
     this.#producers = producers
     this.#end = logEndOffset
-    this.#position = { kind: 'located', target }
+    this.#position = { kind, target }
     this.permit()
+    if (this.#isOutdated()) await this.locate()
   }
 
   /** Gives up the position if the log has moved. */
@@ -264,7 +274,7 @@ export class LogCursor {
         if (inFlight.length === 0) isGuarded = this.#isGuarded()
         isGuarded &&= this.#isRecent(batch.maxTimestamp)
         // Another replica of the source can have records in a gap that late markers will fill.
-        if ((!isGuarded || this.#late.hasMarkers) && this.lateMs > 0) throw new MustWait(this.lateMs)
+        if ((!isGuarded || this.#late.hasMarkers) && !this.isSettled) throw new MustWait(this.lateMs)
         const bytes = stampBatch(batch.bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
         this.#sequence = incrementSequence(this.#sequence, batch.count)
         nextOffset += batch.count
@@ -293,7 +303,7 @@ export class LogCursor {
   /** Throws unless this node may fill the gap at the position now. */
   assertMayFill(): void {
     const { gapWaitMs } = this.#late
-    if (gapWaitMs === 0) return
+    if (gapWaitMs === 0 && !this.#isOutdated()) return
     // The position is read again after the wait.
     this.forgetPosition()
     throw new MustWait(gapWaitMs)
@@ -340,7 +350,7 @@ export class LogCursor {
     { gapEnd, isReplicated, seen }: { gapEnd: number; isReplicated: boolean; seen?: MarkedLog },
   ): Promise<void> {
     const target = this.#located()
-    const offset = this.#end
+    const [offset, position] = [this.#end, this.#position]
     this.#markUnconfirmed(target)
     const [logEnd, bytes] = await Promise.all([
       seen?.logEnd ?? this.log.logEnd(target),
@@ -354,7 +364,7 @@ export class LogCursor {
           'client has written to the partition, or a delayed marker has arrived',
       )
     if (logEnd !== offset + count || (bytes && [...batchesIn(bytes)].filter(isControl).length !== count)) return
-    this.#position = { kind: 'located', target }
+    this.#position = position
     this.#advance(logEnd)
   }
 
@@ -451,13 +461,17 @@ export class LogCursor {
     return this.#options.clock.nowMs() - timestamp < this.#options.producerIdExpirationMs / 2
   }
 
+  #isOutdated(): boolean {
+    return this.#position.kind === 'provisional' && this.lateMs === 0
+  }
+
   #isOwner(): boolean {
     const tenure = this.#options.membership.tenureOf(this.log.topicId, this.log.partition)
     return tenure !== undefined && tenure.id === this.#tenureId
   }
 
   #located(): Target {
-    if (this.#position.kind !== 'located') throw new Error('the log end must be read again')
+    if (!('target' in this.#position)) throw new Error('the log end must be read again')
     return this.#position.target
   }
 }

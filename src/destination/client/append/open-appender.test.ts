@@ -26,6 +26,8 @@ function failNext(fixture: MirrorFixture, api: string, fault: Fault): Promise<vo
   return fixture.until(() => isDone, 1)
 }
 
+const idleSupervisor = { compareTail: async () => undefined, sourceTimestampAt: async () => -1, fail: () => {} }
+
 const countOf = (fixture: MirrorFixture, api: string) => fixture.kafka.requests.filter(name => name === api).length
 
 test('records keep their offsets, and markers take the others', async () => {
@@ -102,6 +104,28 @@ test('a delayed batch is not appended twice, although the producer expires', asy
   await clock.advance(REQUEST_TIMEOUT_MS)
   fixture.assertExact()
 })
+
+// The node read the log end during the wait, the request arrived while the mirror was paused, and the resumed mirror
+// wrote from the old position.
+for (const [api, pattern] of [
+  ['Produce', 'o'],
+  ['WriteTxnMarkers', '-o'],
+] as const)
+  test(`the log end is read again after the wait for a delayed ${api} request, also after a pause`, async () => {
+    const { fixture, node, log, clock } = await mirrored('o')
+    fixture.produce(pattern)
+    await failNext(fixture, api, { kind: 'delay', ms: 2000 })
+    node.mirroring.abort()
+    await clock.advance(500)
+    node.logs[0]?.supervise?.({ ...idleSupervisor, signal: AbortSignal.any([]) })
+    await fixture.result(node.logs[0]?.reclaim() ?? Promise.resolve())
+    node.logs[0]?.supervise?.({ ...idleSupervisor, signal: AbortSignal.abort() })
+    await clock.advance(2 * REQUEST_TIMEOUT_MS)
+    log.expireProducers(clock.nowMs() - EXPIRATION_MS)
+    fixture.resume(node)
+    await fixture.caughtUp(node)
+    fixture.assertExact()
+  })
 
 test('lost responses cost no wait if the log shows that the requests were appended', async () => {
   const { fixture, node, clock } = await mirrored('o-')

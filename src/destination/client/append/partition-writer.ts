@@ -268,7 +268,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       if (!(error instanceof LogDamaged)) throw error
       damage = error.message
     }
-    if (!isClosed && cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
+    if (!isClosed && !cursor.isSettled) throw new MustWait(cursor.lateMs)
     cursor.permit()
     return { endOffset: cursor.mirroredEnd, damage, uncomparedFrom: this.#uncomparedFrom() }
   }
@@ -283,7 +283,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     }
     const offset = Math.min(pending, Math.max(startOffset, cursor.end))
     // Late fillers would land above the deleted ones.
-    if (offset < pending && cursor.lateMs > 0) throw new MustWait(cursor.lateMs)
+    if (offset < pending && !cursor.isSettled) throw new MustWait(cursor.lateMs)
     await this.#completeStart(offset, signal)
   }
 
