@@ -79,6 +79,9 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
 
 /** How long a source partition must appear empty before the mirror skips to its log start offset. */
 const emptyMs = 5000
+/** Longer than the wait for the lease of a lost node. */
+const slowReclaimMs = 10_000
+const slowReclaim = "waiting to append: the end of the mirror's log is not confirmed yet"
 
 export class MirrorPartition implements FetchSink {
   readonly topicId: Uuid | undefined
@@ -252,11 +255,20 @@ export class MirrorPartition implements FetchSink {
    * partition too briefly for the pipeline to stop, and the mirror must not continue after batches that it appended.
    */
   async #foreignTail(): Promise<SinkDecision | undefined> {
+    const { log, metrics, clock } = this.#options
+    const report = (): void => {
+      metrics.transientError ??= slowReclaim
+    }
+    // A supervised log reads its end over the network. Nothing is fetched meanwhile, so the lag would stay at 0.
+    const slow = log.supervise && clock.after(slowReclaimMs, report)
     try {
-      await this.#options.log.reclaim()
+      await log.reclaim()
+      if (metrics.transientError === slowReclaim) metrics.transientError = undefined
       return undefined
     } catch (error) {
       return this.#held(error)
+    } finally {
+      slow?.cancel()
     }
   }
 

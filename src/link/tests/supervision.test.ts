@@ -6,7 +6,7 @@ import type { LogSupervisor } from '../ports/index.ts'
 
 async function supervised(t: TestContext) {
   const fixture = new EngineFixture()
-  const seen: { supervisor?: LogSupervisor; fillingTo?: number } = {}
+  const seen: { supervisor?: LogSupervisor; fillingTo?: number; reclaimed?: Promise<void> } = {}
   const destinationOf = fixture.cluster.destination.bind(fixture.cluster)
   fixture.cluster.destination = process => {
     const destination = destinationOf(process)
@@ -14,6 +14,7 @@ async function supervised(t: TestContext) {
       const log = await destination.appender.open(topicId, partition)
       const state = log.state.bind(log)
       log.state = () => (seen.fillingTo === undefined ? state() : { ...state(), fillingTo: seen.fillingTo })
+      log.reclaim = async () => await seen.reclaimed
       log.supervise = supervisor => {
         seen.supervisor = supervisor
       }
@@ -49,6 +50,20 @@ test('a fill shows its progress, and does not count as blocked', async t => {
     view().health.reasons.map(({ code, message }) => [code, message]),
     [['NOT_CAUGHT_UP', 'filling offsets that have no records, up to 1000 (at offset 3)']],
   )
+})
+
+// The mirror stayed HEALTHY with lag 0 for as long as the destination's requests took to time out.
+test('a log that takes long to confirm its end is reported until it has', async t => {
+  const { fixture, source, seen, view } = await supervised(t)
+  const confirmed = Promise.withResolvers<void>()
+  seen.reclaimed = confirmed.promise
+  source.append(batchAt(3, 1))
+  const mirrored = fixture.source.deliver()
+  await fixture.clock.advance(10_000)
+  const { reasons } = view().health
+  confirmed.resolve()
+  await mirrored
+  deepEqual([reasons.map(({ code }) => code), view().health.level], [['PARTITION_BLOCKED'], 'HEALTHY'])
 })
 
 test("a tail is compared with the source, once the source's transactions have ended there", async t => {
