@@ -88,7 +88,7 @@ test("its configs are restored, and an operator's ACLs outlast it", async () => 
   const ofOperator = [denyWrite('orders'), allowAll('orders'), { ...denyWrite('orders'), principal: 'User:eve' }]
   cluster.acls = ofOperator.map(acl => ({ ...acl, id: randomUuid() }))
   deepEqual(fence.obsoleteAllows(), [])
-  deepEqual(await handOver(), [])
+  deepEqual(await handOver({ keptAcls: ['allow', 'deny'] }), [])
   equal(cluster.acls.length, 3)
 })
 
