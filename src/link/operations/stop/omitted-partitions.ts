@@ -1,4 +1,7 @@
-/** Finds the source partitions that a failover leaves out, because the mirror has not created them. */
+/**
+ * Finds what the lag of a failover omits: source partitions that the mirror has not created, and whatever a source that
+ * does not respond has received since its last response.
+ */
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
@@ -10,10 +13,11 @@ import { queryTopics } from '../../tasks/query-topics.ts'
 
 /** A source that has not responded by then counts as dead, and the result of the last partition sync applies. */
 const RESPONSE_MS = 800
+const OUTDATED_LAG = 'The source does not respond, so the lag is as of its last response and omits any later records.'
 
 /**
  * Start this before the failover, which discards the link's partition counts. Resolves to a function that adds the
- * warning. Never rejects.
+ * warnings. Never rejects.
  */
 export async function findOmittedPartitions(
   { desired, runtime, clock }: Pick<OperationContext, 'desired' | 'runtime' | 'clock'>,
@@ -24,11 +28,13 @@ export async function findOmittedPartitions(
   const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
   const counts = new Map(mirrors.map(({ mirrorTopic }) => [mirrorTopic, link?.mirror(mirrorTopic)?.sourcePartitions]))
   const source = link?.health.state === 'ACTIVE' ? link.source : undefined
+  let isSilent = link?.health.state === 'UNAVAILABLE'
   if (source && mirrors.length > 0) {
     const names = mirrors.map(({ sourceTopic }) => sourceTopic)
     const response = await withDeadline(clock, RESPONSE_MS, signal =>
       queryTopics(names, some => source.describeTopics(some, signal), signal),
     ).catch(() => undefined)
+    isSilent = !response || (response.found.length === 0 && response.errors.length > 0)
     const found = new Map(response?.found.map(topic => [topic.name, topic]))
     for (const { mirrorTopic, sourceTopic, sourceTopicId } of mirrors) {
       const topic = found.get(sourceTopic)
@@ -38,10 +44,12 @@ export async function findOmittedPartitions(
   return row => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
     const missing = record && missingPartitions(record, counts.get(row.mirrorTopicName) ?? 0)
-    if (missing === undefined) return row
-    const warning =
-      `The failover leaves out ${missing}, which the mirror has not created. ` +
-      'Those records stay at the source, and keys map to other partitions until you add the missing ones.'
-    return { ...row, warnings: [...(row.warnings ?? []), warning] }
+    const warnings = isSilent && row.errorCode === null && counts.has(row.mirrorTopicName) ? [OUTDATED_LAG] : []
+    if (missing !== undefined)
+      warnings.push(
+        `The failover leaves out ${missing}, which the mirror has not created. ` +
+          'Those records stay at the source, and keys map to other partitions until you add the missing ones.',
+      )
+    return warnings.length > 0 ? { ...row, warnings: [...(row.warnings ?? []), ...warnings] } : row
   }
 }
