@@ -57,14 +57,22 @@ function reportLines({ topics, colliding_producers: producers }: KillSwitchData)
   ]
 }
 
+export function headline(topic: Pick<TopicData, 'topic_name' | 'status' | 'write_denied'>): string {
+  const { topic_name: name, status, write_denied: isDenied } = topic
+  const wouldOrIs = status === 'PLANNED' ? ['would become', 'would be'] : ['is now', 'is']
+  const [writable, released] = status === 'ALREADY_WRITABLE' ? ['is already', 'is already'] : wouldOrIs
+  return isDenied
+    ? `Topic "${name}" ${released} released, but a DENY WRITE for User:* keeps it read-only.`
+    : `Topic "${name}" ${writable} writable.`
+}
+
 function topicLines(topic: TopicData): string[] {
-  const subject = `Topic "${topic.topic_name}"`
-  if (topic.status === 'FAILED') return [`${subject} cannot be made writable: ${topic.error_message}.`]
-  if (topic.status === 'ALREADY_WRITABLE') return [`${subject} is already writable.`]
+  if (topic.status === 'FAILED') return [`Topic "${topic.topic_name}" cannot be made writable: ${topic.error_message}.`]
+  if (topic.status === 'ALREADY_WRITABLE') return [headline(topic)]
   const atRisk = topic.retention_bytes_at_risk
   const replicasMin = Math.min(...topic.replicas.map(({ length }) => length))
   return [
-    `${subject} ${topic.status === 'PLANNED' ? 'would become' : 'is now'} writable.`,
+    headline(topic),
     `  Removed replicas: ${topic.removed_replicas.join(', ') || 'none'} (replication factor afterwards: ` +
       `${replicasMin})`,
     `  Aborted transactions: ${topic.aborted_transactions}`,

@@ -2,12 +2,12 @@
 
 import { mapBounded } from '../core/bounded-work.ts'
 import { messageOf } from '../core/errors.ts'
-import { isFenceAcl } from '../destination/joined/fence-values.ts'
+import { denyWrite, isFenceAcl } from '../destination/joined/fence-values.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
 import { LinkConfigs } from '../link/config/link-configs.ts'
 import { copiedTopicConfigsOf } from '../link/config/topic-rules.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
-import { keptFenceAcls } from '../link/tasks/acls/fence-acls.ts'
+import { keptDenyText, keptFenceAcls } from '../link/tasks/acls/fence-acls.ts'
 import { AclPermission, aclKey } from '../metadata/acl.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { HostCluster, HostTopic } from './host-cluster.ts'
@@ -27,11 +27,13 @@ export interface KillSwitchRequest {
   readonly keepAllowAcl: boolean
 }
 
-/** A topic with neither a plan nor an error is already writable. */
+/** A topic with neither a plan nor an error is already released. */
 export interface TopicOutcome {
   readonly name: string
   readonly plan?: TopicPlan | undefined
   readonly error?: string
+  /** True if a DENY WRITE for `User:*` stays, so that the topic is read-only. */
+  readonly keepsDeny?: boolean
   /** An estimate. Undefined if it is unknown. */
   readonly retentionBytesAtRisk?: number | undefined
   /** The source's producers that the topic's partitions remember. */
@@ -90,9 +92,11 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
           return undefined
         }))
       const describe = async () => describeProducers(cluster, await cluster.topics([name]))
+      const deny = aclKey(denyWrite(name))
       return {
         name,
         plan,
+        keepsDeny: acls.has(deny) && !plan?.acls.some(acl => aclKey(acl) === deny),
         retentionBytesAtRisk,
         producers: plan?.holdsSourceProducers ? await cluster.retrying(describe) : [],
       }
@@ -107,7 +111,9 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
       warnings.push(`Producer ids were not checked: ${messageOf(error)}. Any existing producer may be at risk.`)
       return undefined
     })
-  return { state, topics, collisions, warnings: [...warnings, ...topics.flatMap(({ plan }) => plan?.warnings ?? [])] }
+  for (const { name, plan, keepsDeny } of topics)
+    warnings.push(...(plan?.warnings ?? []), ...(keepsDeny ? [`${keptDenyText(`"${name}"`)}.`] : []))
+  return { state, topics, collisions, warnings }
 }
 
 /** Carries out a dry run's plans. A topic that fails does not stop the others. */

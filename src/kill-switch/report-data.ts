@@ -6,6 +6,8 @@ import { hasOpenTransaction } from './partition-producers.ts'
 export interface TopicData {
   readonly topic_name: string
   readonly status: 'PLANNED' | 'RELEASED' | 'ALREADY_WRITABLE' | 'FAILED'
+  /** True if a DENY WRITE for `User:*` stays. The topic is then read-only, whatever its status. */
+  readonly write_denied: boolean
   readonly error_message: string | null
   readonly replicas: readonly (readonly number[])[]
   readonly removed_replicas: readonly number[]
@@ -54,6 +56,7 @@ function topicData(outcome: TopicOutcome, dryRun: boolean): TopicData {
   return {
     topic_name: name,
     status: statusOf(outcome, dryRun),
+    write_denied: outcome.keepsDeny ?? false,
     error_message: error ?? null,
     replicas: plan?.replicas ?? [],
     removed_replicas: [...new Set(removed)].sort((a, b) => a - b),

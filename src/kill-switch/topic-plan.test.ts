@@ -65,8 +65,21 @@ test('the ids of forwarded producers are not skipped', () => {
 test("transactions that may be the host's own are never aborted", () => {
   equal(plan()?.holdsSourceProducers, true)
   equal(plan({ mirror: { ...mirror, state: 'PENDING_MIRROR' } })?.holdsSourceProducers, false)
-  const halfUnfenced = plan({ configs: new Map(), acls: new Set([aclKey(denyWrite('orders'))]) })
-  deepEqual([halfUnfenced?.holdsSourceProducers, halfUnfenced?.acls], [false, [denyWrite('orders')]])
+})
+
+const unlimited = { configs: new Map([['retention.ms', '-1']]), acls: new Set([aclKey(denyWrite('orders'))]) }
+const stopping = { action: 'failover', sinceMs: 0, keepsRetention: false, handOver: undefined } as const
+
+test('a repeated kill switch changes neither the configs nor the ACLs of a released topic', () => {
+  equal(plan(unlimited), undefined)
+  equal(plan({ ...unlimited, mirror: { ...mirror, stopping } }), undefined)
+})
+
+test("a node's interrupted release loses its ACLs, and keeps its configs and transactions", () => {
+  const handOver = { plan: '', endOffsets: [], warnings: [] }
+  const rest = plan({ ...unlimited, mirror: { ...mirror, stopping: { ...stopping, handOver } } })
+  deepEqual([rest?.acls, rest?.configs.size, rest?.holdsSourceProducers], [[denyWrite('orders')], 0, false])
+  match(String(rest?.warnings), /has not finished/)
 })
 
 test('ordinary topics and offline partitions are refused, and a stopped mirror is left alone', () => {
@@ -109,12 +122,11 @@ test('the bytes at risk are those beyond the stricter of the two limits', () => 
   equal(bytesAtRisk({ ...extent, keptOffset: 100 }, { retentionMs: 5, retentionBytes: 4000 }), 0)
 })
 
-test("a DENY that is also the operator's stays, with a warning", () => {
+test("a DENY that is also the operator's stays", () => {
   const acls = new Set([aclKey(denyWrite('orders'))])
   deepEqual(plan({ acls })?.acls, [denyWrite('orders')])
   const kept = plan({ acls, keptAcls: ['deny'] })
   deepEqual(kept?.acls, [])
-  match(String(kept?.warnings), /"orders" has a DENY WRITE/)
   match(String(plan({ acls, mirror: undefined })?.warnings), /Create it again if it was yours too/)
   equal(plan({ acls, keptAcls: ['deny'], configs: new Map() }), undefined)
 })

@@ -2,16 +2,16 @@
 import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
 import { parsePlan } from '../destination/joined/hand-over-plan.ts'
 import type { FenceAcl } from '../link/ports/index.ts'
+import { type FenceProgress, isFenced } from '../link/state/fenced-mirror.ts'
 import type { MirrorRecord } from '../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../link/state/records/mirror-topic-state.ts'
-import { keptDenyText } from '../link/tasks/acls/fence-acls.ts'
 import { type AclEntry, aclKey } from '../metadata/acl.ts'
 import type { HostTopic } from './host-cluster.ts'
 
 export interface TopicFacts {
   readonly topic: HostTopic
   /** Undefined if the link state is unavailable or does not list the topic. */
-  readonly mirror: Pick<MirrorRecord, 'linkId' | 'state' | 'trueConfigs' | 'fence' | 'retryWindow'> | undefined
+  readonly mirror: (Pick<MirrorRecord, 'linkId' | 'trueConfigs' | 'fence' | 'retryWindow'> & FenceProgress) | undefined
   readonly configs: ReadonlyMap<string, string | null>
   readonly brokerIds: readonly number[]
   /** The `aclKey` of every ACL that may belong to a write fence. */
@@ -53,10 +53,12 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
   if (!mirror && ![...fenceConfigs].every(([key, value]) => facts.configs.get(key) === value))
     throw new Error('it is not a mirror topic')
   const entries = { deny: denyWrite(topic.name), allow: allowAll(topic.name) }
-  const present = (['deny', 'allow'] as const).filter(name => facts.acls.has(aclKey(entries[name])))
-  const ours = present.filter(name => !kept.includes(name))
-  const isFenced = mirror?.state !== 'STOPPED' && (isLimited || ours.includes('deny'))
-  if (!isFenced && !isLeftOnNodes(facts)) return undefined
+  const ours = (['deny', 'allow'] as const).filter(
+    name => facts.acls.has(aclKey(entries[name])) && !kept.includes(name),
+  )
+  // The kill switch deletes the ACLs before the size limit, so only a node's interrupted release leaves them without it.
+  const hasFence = mirror?.state !== 'STOPPED' && (isLimited || (isBeingReleased(mirror) && ours.includes('deny')))
+  if (!hasFence && !isLeftOnNodes(facts)) return undefined
   const offline = topic.partitions.filter(({ leaderId }) => leaderId < 0).map(({ partitionIndex }) => partitionIndex)
   if (offline.length > 0)
     throw new Error(
@@ -76,16 +78,24 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     mirror,
     inSync,
     replicas: live.map(partition => [...partition.inSync, ...partition.lagging]),
-    holdsSourceProducers: isFenced && isLimited && !(mirror && isOrdinaryLog(mirror.state)),
-    acls: isFenced ? ours.map(name => entries[name]) : [],
-    configs: isFenced ? restoredConfigs(facts) : new Map(),
+    holdsSourceProducers: hasFence && isLimited && !(mirror && isOrdinaryLog(mirror.state)),
+    acls: hasFence ? ours.map(name => entries[name]) : [],
+    configs: hasFence && isLimited ? restoredConfigs(facts) : new Map(),
     fencedConfigs: facts.configs,
     warnings: [
       ...warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
-      ...(present.includes('deny') && kept.includes('deny') ? [`${keptDenyText(`"${topic.name}"`)}.`] : []),
+      ...(isBeingReleased(mirror) && ours.includes('deny') ? [unfinishedStopText(topic.name)] : []),
     ],
   }
 }
+
+/** True from the moment when a node may have begun to remove the fence, until it has recorded the end of the mirror. */
+const isBeingReleased = (mirror: TopicFacts['mirror']): boolean =>
+  mirror !== undefined && mirror.state !== 'STOPPED' && !isFenced(mirror)
+
+const unfinishedStopText = (topic: string): string =>
+  `A node has not finished releasing "${topic}". Until one has, a DENY WRITE for User:* on the topic is taken for ` +
+  "the fence's, and deleted. Create your own afterwards."
 
 /** True for a writable topic that still has replicas on the nodes, because they have died in its retry window. */
 function isLeftOnNodes({ topic, mirror, brokerIds }: TopicFacts): boolean {

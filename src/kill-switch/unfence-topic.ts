@@ -38,6 +38,7 @@ export async function unfenceTopic(cluster: HostCluster, state: DesiredState, pl
   const warnings = await clampGroupOffsets(cluster, state, plan)
   if (String(plan.replicas) !== String(plan.inSync))
     await cluster.retrying(() => reassign(cluster, name, plan.replicas))
+  // The ACLs go first. A later run or a node takes those of a topic without the size limit for its users'.
   for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl))
   return [...warnings, ...(await cluster.retrying(() => restoreConfigs(cluster, plan)))]
 }

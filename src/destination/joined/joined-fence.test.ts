@@ -394,3 +394,13 @@ test('a handover keeps the nearest size limit that a policy accepts, but does no
   match(String(await fence.handOver(request(fence, { configs }))), /--config max.message.bytes=10485760/)
   deepEqual(cluster.configs.get('orders'), { 'max.message.bytes': '8388608' })
 })
+
+test('a release keeps the configs of a topic that is already released, and deletes the ACLs that a crash left', async () => {
+  const { cluster, fence } = fixture({ security: { allowsIfNoAcl: false } })
+  await fence.restore(orders)
+  await fence.handOver(request(fence, { keptAcls: ['deny'] }))
+  cluster.configs.set('orders', { 'max.message.bytes': '5000000', 'retention.ms': '-1' })
+  cluster.commands.length = 0
+  await fence.handOver(request(fence))
+  deepEqual(cluster.commands, ['delete DENY'])
+})

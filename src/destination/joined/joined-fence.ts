@@ -212,25 +212,39 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
    */
   async handOver(request: HandOverCompletion): Promise<readonly string[]> {
     let silent: readonly BrokerReport[] | undefined
+    const keepsConfigs = this.#isReleased(request)
     const unfence = async (mirror: TopicImage, leaders: readonly number[]): Promise<void> => {
-      await this.#takeOff(mirror, request)
+      await this.#takeOff(mirror, request, keepsConfigs)
       silent = await this.#propagation.waitFor(mirror, leaders)
     }
     const forwards = this.#options.kindOf(request.topicId) === 'forwarding'
     const warnings = await this.#handOver.handOver(request, forwards ? unfence : undefined)
     const topic = this.#options.controller.image.topics.get(request.topicId)
     if (!topic) return warnings
-    const refused = await this.#takeOff(topic, request)
+    const refused = await this.#takeOff(topic, request, keepsConfigs)
     await this.#handOver.grow(request)
     return [...refusalWarnings(topic.name, refused), ...warnings, ...(await this.#propagation.wait(topic.id, silent))]
+  }
+
+  /** True if an earlier attempt or the kill switch has restored the configs. Users may have changed them since. */
+  #isReleased({ topicId, endOffsets }: HandOverCompletion): boolean {
+    const { image } = this.#options.controller
+    const topic = image.topics.get(topicId)
+    if (!topic || this.forwarding.hasSizeLimit(topic.name)) return false
+    // Partitions that were added since never belonged to the mirror.
+    return topic.partitions.slice(0, endOffsets.length || undefined).every(placed => isTakenAway(image, placed))
   }
 
   async #takeOff(
     topic: TopicImage,
     { configs: meant, keptAcls }: HandOverCompletion,
+    keepsConfigs: boolean,
   ): Promise<readonly RefusedConfig[]> {
     const { target, changes } = this.#planRelease(topic.id, meant)
-    const refused = await changeConfigs(target, changes)
+    // A refused size limit no longer blocks writes once the operator has set another.
+    const refused = keepsConfigs
+      ? this.releases.refused(topic.id).filter(config => !blocksWrites(config))
+      : await changeConfigs(target, changes)
     this.releases.end(topic.id, refused)
     const blocker = refused.find(blocksWrites)
     if (blocker) throw new Error(blockerText(blocker))

@@ -169,7 +169,10 @@ export class FakeFence {
           this.taken.delete(topicId)
           if (this.forwarding.delete(topicId)) this.#compress(topicId, undefined)
           const topic = this.#topics.get(topicId)
-          if (topic && this.#overridden.size > 0)
+          const isReleased =
+            topic?.configs.get('max.message.bytes') !== '78' &&
+            topic?.logs.every((_, partition) => this.takenAway.has(`${topicId}/${partition}`))
+          if (topic && this.#overridden.size > 0 && !isReleased)
             topic.configs = new Map([...[...topic.configs].filter(([key]) => !this.#overridden.has(key)), ...configs])
           for (const log of topic?.logs ?? []) log.leaderEpoch++
           return this.warnings

@@ -13,7 +13,7 @@ import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { IncidentKind } from '../mirror/partition/partition-metrics.ts'
 import type { FenceAcl } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
-import { isBecomingMirror, isFenced } from '../state/fenced-mirror.ts'
+import { isBecomingMirror, isFenced, isReleased } from '../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { withHistory } from '../state/transition.ts'
 
@@ -94,7 +94,7 @@ export class FenceKeeper {
     if (!record || desired.problemOf(record.linkId) !== undefined || !destination.topicById(topicId)) return
     try {
       const taken = await this.#giveUpTaken(record)
-      if (taken === record.startOffsets.length) return
+      if (taken === record.startOffsets.length) return await this.#noteUsersAcls(record)
       const changed = await this.#restoreFence(record)
       if (changed.length > 0)
         await this.report(topicId, { kind: 'fence_changed', reason: `restored: ${changed.join(', ')}` })
@@ -125,6 +125,15 @@ export class FenceKeeper {
         operatorAcls: now.operatorAcls?.filter(name => !deleted.includes(name)) ?? [],
       }))
     return changed
+  }
+
+  /** Once a released topic is deleted, only the record shows that the ACLs on its name are not the fence's. */
+  async #noteUsersAcls(record: MirrorRecord): Promise<void> {
+    const { destination, changes } = this.#context
+    if (!isReleased(destination.fence, record)) return
+    const operatorAcls = destination.fence?.forwarding?.presentAcls(record.mirrorTopic) ?? []
+    if (String(operatorAcls) !== String(record.operatorAcls ?? []))
+      await changes.update(record, now => (isFenced(now) ? { ...now, operatorAcls } : now))
   }
 
   /** Fails the partitions that were reassigned away from the Lockstep nodes, and resolves to their number. */

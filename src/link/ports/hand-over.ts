@@ -28,7 +28,10 @@ export interface HandOverCompletion {
   readonly endOffsets: readonly number[]
   /** Partitions that had open transactions. A Kafka leader below `min.insync.replicas` has not aborted them yet. */
   readonly withOpenTransactions?: ReadonlySet<number>
-  /** The overrides that replace those of the fence. The fence's other overrides are removed. */
+  /**
+   * The overrides that replace those of the fence. The fence's other overrides are removed. A topic that has left the
+   * nodes and lost the fence's size limit keeps its configs.
+   */
   readonly configs: ReadonlyMap<string, string>
   /** The entries of the fence that are also synced ACLs or an operator's, and must stay. */
   readonly keptAcls?: readonly FenceAcl[]

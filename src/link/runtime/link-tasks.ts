@@ -13,6 +13,7 @@ import { fencedWritersOf, isOutage, trueConfigs } from '../remote/status/source-
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { linkFacts } from '../remote/topics/topic-facts.ts'
+import { isReleased } from '../state/fenced-mirror.ts'
 import type { LinkHealth } from '../state/link-health.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { SyncWrites } from '../state/sync-writes.ts'
@@ -162,11 +163,11 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
   })
 }
 
-/** The mirror's current record, or undefined if it is stopping, stopped, removed or bound to another topic id. */
-function stillMirrored({ desired }: EngineParts, { linkId, mirrorTopic, topicId }: MirrorRecord) {
+/** The mirror's current record, or undefined if it is stopping, stopped, released, removed or of another topic id. */
+function stillMirrored({ desired, destination }: EngineParts, { linkId, mirrorTopic, topicId }: MirrorRecord) {
   const record = desired.mirror(linkId, mirrorTopic)
   if (record?.topicId !== topicId || record.state === 'STOPPED' || record.stopping !== undefined) return undefined
-  return record
+  return isReleased(destination.fence, record) ? undefined : record
 }
 
 /**

@@ -1,12 +1,16 @@
 /** Decides from a mirror's record whether its topic must be fenced. */
+import type { ExternalFence } from '../ports/index.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 import { isOrdinaryLog } from './records/mirror-topic-state.ts'
+
+export type FenceProgress = Pick<MirrorRecord, 'state'> &
+  Partial<Pick<MirrorRecord, 'stopping' | 'restore' | 'reversal'>>
 
 /**
  * False once a release may have begun, because restoring the fence would then block clients that may write. Also false
  * while the source of a reverse still admits writers.
  */
-export const isFenced = (record: MirrorRecord): boolean =>
+export const isFenced = (record: FenceProgress): boolean =>
   record.state !== 'STOPPED' &&
   record.stopping?.handOver === undefined &&
   record.restore?.givenUp === undefined &&
@@ -14,13 +18,27 @@ export const isFenced = (record: MirrorRecord): boolean =>
   !admitsWriters(record)
 
 /** True for the source of a reverse that other brokers lead and clients still write, while this node copies it. */
-export const admitsWriters = ({ state, reversal }: MirrorRecord): boolean =>
+export const admitsWriters = ({ state, reversal }: FenceProgress): boolean =>
   isOrdinaryLog(state) && reversal?.writers === 'admitted'
 
 /** True for the source of an abandoned reverse, while it is handed back to its brokers. */
-export const isReturning = ({ state, reversal }: MirrorRecord): boolean =>
+export const isReturning = ({ state, reversal }: FenceProgress): boolean =>
   isOrdinaryLog(state) && reversal?.givenUp !== undefined
 
 /** True while a reverse or a restore turns the topic into a mirror. */
 export const isBecomingMirror = ({ state }: MirrorRecord): boolean =>
   isOrdinaryLog(state) || state === 'PENDING_RESTORE'
+
+/**
+ * True if the kill switch or an operator has moved the mirror to the Kafka brokers and removed its fence. The topic then
+ * belongs to its users. The kill switch deletes the fence's ACLs before the size limit, so any ACL is theirs too.
+ */
+export const isReleased = (fence: ExternalFence | undefined, record: MirrorRecord): boolean =>
+  fence !== undefined &&
+  isFenced(record) &&
+  !isBecomingMirror(record) &&
+  record.startOffsets.every((_, partition) => fence.isTakenAway(record.topicId, partition)) &&
+  fence.forwarding?.hasSizeLimit(record.mirrorTopic) === false
+
+export const RELEASED_WARNING =
+  'the kill switch or an operator has already released the topic, so its configs and ACLs are left unchanged'

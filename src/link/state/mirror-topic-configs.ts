@@ -8,7 +8,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
-import { admitsWriters, isFenced } from './fenced-mirror.ts'
+import { admitsWriters, isFenced, isReleased } from './fenced-mirror.ts'
 import type { MirrorChanges } from './mirror-changes.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 
@@ -65,8 +65,12 @@ export class MirrorTopicConfigs {
     return record && new Map([...this.#overriddenOf(topicId)].map(key => [key, record.trueConfigs.get(key) ?? null]))
   }
 
-  /** Like `DestinationAdmin.alterTopicConfigs`. A config that the fence overrides takes effect at the release. */
+  /**
+   * Like `DestinationAdmin.alterTopicConfigs`. A config that the fence overrides takes effect at the release. A topic
+   * that is already released keeps all its configs.
+   */
   async alter(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void> {
+    if (this.#isReleased(topicId)) return
     const record = this.#overridden.size > 0 ? this.#fenced(topicId) : undefined
     const keys = this.#overriddenOf(topicId)
     const overridden = [...changes].filter(([key]) => record && keys.has(key))
@@ -203,8 +207,12 @@ export class MirrorTopicConfigs {
 
   #fenced(topicId: Uuid): MirrorRecord | undefined {
     for (const record of this.#desired.mirrorsOfTopic(topicId))
-      if (record.state !== 'STOPPED' && !admitsWriters(record)) return record
+      if (record.state !== 'STOPPED' && !admitsWriters(record)) return this.#isReleased(topicId) ? undefined : record
     return undefined
+  }
+
+  #isReleased(topicId: Uuid): boolean {
+    return [...this.#desired.mirrorsOfTopic(topicId)].some(record => isReleased(this.#destination.fence, record))
   }
 }
 

@@ -157,6 +157,7 @@ test('partitions that somebody moved to other brokers are given up: the mirror f
   equal(row?.errorCode, null)
   deepEqual(row?.warnings, [
     "2 of 2 partitions of 'orders' were reassigned away from the Lockstep nodes. Their logs are left unchanged",
+    'the kill switch or an operator has already released the topic, so its configs and ACLs are left unchanged',
   ])
   equal(view(fixture).status, 'STOPPED')
   equal(logs[0]?.openTransactions().length, 1)
@@ -271,4 +272,13 @@ test('the deletion of a link reports the warnings of its failovers, whichever ca
       ['orders: it keeps a config'],
     )
   await fixture.engine.stop()
+})
+
+test('a failover and its dry run say that the lag is outdated if the source does not respond', async t => {
+  const fixture = await fencedMirror()
+  t.after(() => fixture.engine.stop())
+  deepEqual((await action(fixture, 'failover', { validateOnly: true }))[0]?.warnings, [])
+  fixture.source.requestFailure = { failure: 'tcp', message: 'timed out' }
+  for (const validateOnly of [true, false])
+    match(String((await action(fixture, 'failover', { validateOnly }))[0]?.warnings), /lag is as of its last response/)
 })

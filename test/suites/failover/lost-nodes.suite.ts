@@ -40,8 +40,8 @@ const OPEN_BY_DEFAULT = { 'allow.everyone.if.no.acl.found': 'true' }
 const ORDERS_CONFIGS = { 'max.message.bytes': '500000', 'retention.ms': '86400000' }
 const MIRRORS = {
   plain: ['orders'],
-  other: ['former', 'ahead', 'unlisted', 'deleted'],
-  secured: ['failed-over', 'resumed'],
+  other: ['former', 'ahead', 'unlisted', 'deleted', 'kept'],
+  secured: ['failed-over', 'resumed', 'owned'],
 }
 const records = [{ value: 'a value that the write fence would refuse' }]
 
@@ -208,6 +208,33 @@ test('the kill switch resets a synced group offset that lies beyond the log end'
   strictEqual((await brokers.groupOffsets('readers'))[0]?.offset, 1)
 })
 
+/** The topics that their users change after the kill switch. One is failed over, and the other's link is deleted. */
+const USERS_TOPICS = ['owned', 'kept']
+
+async function assertUsersSettings(): Promise<void> {
+  for (const topic of USERS_TOPICS) {
+    const { configs } = await host.describe(topic)
+    deepStrictEqual([configs['retention.ms'], configs['max.message.bytes']], ['-1', '5000000'], topic)
+    await rejects(host.produce(topic, { records }), /TopicAuthorization/)
+  }
+}
+
+test('a repeated kill switch keeps the configs and the DENY that users have set since', { skip }, async () => {
+  outputOf(await killSwitch([...USERS_TOPICS, '--keep-retention']))
+  for (const topic of USERS_TOPICS) {
+    await host.alterConfigs(topic, { 'max.message.bytes': '5000000' })
+    const everyone = ['TOPIC', topic, 'LITERAL', 'User:*', '*']
+    const acls = [
+      [...everyone, 'ALL', 'ALLOW'],
+      [...everyone, 'WRITE', 'DENY'],
+    ]
+    await host.call('admin-security', { op: 'create-acls', acls })
+  }
+  await eventually(assertUsersSettings)
+  match(outputOf(await killSwitch(USERS_TOPICS)), /"owned" is already released, but a DENY .* keeps it read-only/)
+  await assertUsersSettings()
+})
+
 test('without the link state, a named topic is released with unlimited retention', { skip }, async () => {
   await host.call('admin-security', { op: 'create-acls', acls: allow('bob', ['TOPIC', '__lockstep_state'], 'READ') })
   await eventually(async () =>
@@ -238,6 +265,13 @@ test('a node that returns leaves a topic writable that the kill switch released'
   await plain.waitForStatus('orders', 'FAILED')
   await plain.failOver(['orders'])
   strictEqual((await host.produce('orders', { records })).first[0], 7)
+})
+
+test('a failover and the deletion of a link keep the configs and the DENY of a released topic', { skip }, async () => {
+  const secured = MirrorLink.of(node, 'secured')
+  await secured.failOver(['owned'])
+  match((await secured.describe('owned')).reason ?? '', /left unchanged.*has a DENY WRITE/)
+  await assertUsersSettings()
 })
 
 test('after a key reset, only the password must be set again', { skip }, async () => {

@@ -5,7 +5,7 @@
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { FenceKind } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { isBecomingMirror, isFenced } from '../../state/fenced-mirror.ts'
+import { isBecomingMirror, isFenced, isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { keptFenceAcls, operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
@@ -21,6 +21,7 @@ export function wantedFence(
   if (!link || !destination.fence?.forwarding) return undefined
   const wanted = forwardsProduce(link.configs) ? 'forwarding' : 'standard'
   if (wanted === (record.fence ?? 'standard') || desired.problemOf(record.linkId) !== undefined) return undefined
+  if (isReleased(destination.fence, record)) return undefined
   const isSettled = isFenced(record) && !record.stopping && !isBecomingMirror(record)
   return isSettled && destination.topicById(record.topicId) ? wanted : undefined
 }

@@ -16,8 +16,10 @@ import {
   querySource,
   requireRunning,
 } from '../../runtime/operation-context.ts'
+import { isReleased } from '../../state/fenced-mirror.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { RestoreRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
+import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 import { type DecidedRestore, sum } from './continue-restore.ts'
 import { exportNotes } from './truncate-tails.ts'
 
@@ -39,7 +41,13 @@ export async function repairMirror(context: Context, id: MirrorId, paused: boole
   const record = await context.operations.run(mirrorQueue(id), () => {
     if (context.changes.current(id).stateEpoch !== stateEpoch)
       throw refusal(id, 'its state has just changed. Try again')
-    return context.changes.transition({ ...id, topicId }, { event: 'restore', reason }, next => ({ ...next, restore }))
+    // The new fence merges with the ACLs that the users of a released topic have created.
+    const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
+    const changed = { restore, ...(wasReleased && { operatorAcls: operatorAclsOf(context, id.mirrorTopic) }) }
+    return context.changes.transition({ ...id, topicId }, { event: 'restore', reason }, next => ({
+      ...next,
+      ...changed,
+    }))
   })
   void context.reconcile()
   return { truncations, warnings: [...warnings, ...exportNotes(context, record)] }

@@ -9,6 +9,7 @@ import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
 import { type FinalLog, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
+import { isReleased, RELEASED_WARNING } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import {
   disturbedPartitions,
@@ -52,11 +53,15 @@ type TopicMirrorId = Required<MirrorId>
 export async function stopMirror(context: StopContext, mirror: MirrorId, phase: StopPhase): Promise<StopReport> {
   const { topicId, stopping: begun } = context.changes.current(mirror)
   const id = { ...mirror, topicId }
+  // This is known only until the handover is recorded.
+  const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
   // Never repeat the preparation once the handover is recorded: clients may have written to the log since.
   const handOver = begun?.handOver ?? (await prepareHandOver(context, id, phase))
   await phase.barrier()
   // The nodes may no longer have the logs after the release.
-  const retention = await retentionAtRisk(context, context.changes.current(id))
+  const retention = wasReleased
+    ? { retentionBytesAtRisk: 0 }
+    : await retentionAtRisk(context, context.changes.current(id))
 
   const keptPartitions = await partitionsToKeep(context, context.changes.current(id))
 
@@ -132,8 +137,15 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   await protectRetention(context, context.changes.current(id))
 
   await phase.begin('record the handover')
+  // The release restores the configs before it deletes the ACLs. After a crash, only this record therefore shows
+  // whether the ACLs of a topic without the fence's configs are its users'.
+  const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
+  if (wasReleased) warnings.push(RELEASED_WARNING)
+  const kept = wasReleased && ({ operatorAcls: ['allow', 'deny'] } as const)
   const handOver = { plan: admin().handOver.plan(topicId), endOffsets, warnings }
-  await context.changes.update(id, now => (now.stopping ? { ...now, stopping: { ...now.stopping, handOver } } : now))
+  await context.changes.update(id, now =>
+    now.stopping ? { ...now, ...kept, stopping: { ...now.stopping, handOver } } : now,
+  )
   return handOver
 }
 

@@ -8,6 +8,7 @@ import { translateTopicConfigs, withoutWriteFence } from '../../config/translate
 import { trueConfigs } from '../../remote/status/source-chain.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
+import { isReleased } from '../../state/fenced-mirror.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
@@ -66,6 +67,7 @@ export async function retentionAtRisk(
   { destination, topicConfigs, logger }: Context,
   record: MirrorRecord,
 ): Promise<Pick<AlterMirrorRow, 'retentionBytesAtRisk'>> {
+  if (isReleased(destination.fence, record)) return { retentionBytesAtRisk: 0 }
   const { topicId, mirrorTopic, startOffsets } = record
   const overrides = topicConfigs.retentionOverrides(record)
   const limits = retentionLimits(key => overrides.get(key) ?? topicConfigs.of(topicId, key)?.value)

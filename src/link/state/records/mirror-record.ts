@@ -179,7 +179,7 @@ export interface MirrorRecord {
   readonly trueConfigs: ReadonlyMap<string, string>
   /** The `FenceKind` of an external write fence. Absent for the standard one, and once the mirror has stopped. */
   readonly fence?: 'changing' | 'forwarding'
-  /** The ACLs of the standard fence that existed before it. They stay when that fence is removed. */
+  /** The ACLs of the standard fence that existed before it, or after the kill switch. A stop leaves them. */
   readonly operatorAcls?: readonly FenceAcl[]
   /** Whether a pending promote holds forwarded requests. Absent until it first releases them, which means held. */
   readonly promoteHold?: { readonly isHeld: boolean; readonly sinceMs: number }

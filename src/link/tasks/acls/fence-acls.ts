@@ -11,7 +11,7 @@ import {
   fenceAllowOf,
 } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
-import { admitsWriters, isFenced } from '../../state/fenced-mirror.ts'
+import { admitsWriters, isFenced, isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { allowEveryone, denyWrites, isWriteBlock } from './write-block-acls.ts'
 
@@ -49,6 +49,13 @@ export const keptDenyText = (subject: string): string =>
   `${subject} has a DENY WRITE for User:* that was created by an operator or synced from the source, and that stays. ` +
   'Delete it with kafka-acls.sh if clients are to write'
 
+/** Those of the topics that have a DENY WRITE for `User:*` on this cluster. */
+export function writeDeniedTopics(destination: Pick<Destination, 'acls'>, topics: readonly string[]): string[] {
+  const here = topics.length > 0 ? destination.acls() : undefined
+  const denies = new Set(here?.kind === 'acls' ? here.acls.filter(acl => acl.permissionType === DENY).map(aclText) : [])
+  return topics.filter(topic => denies.has(aclText(denyWrites(topic))))
+}
+
 /** For a stop and its dry run. */
 export function keptDenyWarnings(
   desired: DesiredState,
@@ -56,7 +63,8 @@ export function keptDenyWarnings(
   record: MirrorRecord,
 ): string[] {
   const isPresent = fence?.forwarding?.presentAcls(record.mirrorTopic).includes('deny')
-  return isPresent && keptFenceAcls(desired, record).includes('deny') ? [keptDenyText('the topic')] : []
+  const stays = isReleased(fence, record) || keptFenceAcls(desired, record).includes('deny')
+  return isPresent && stays ? [keptDenyText('the topic')] : []
 }
 
 interface Parts {
@@ -76,7 +84,7 @@ export function operatorAclsOf({ desired, destination }: Parts, topic: string): 
   const running = [...desired.links()]
     .flatMap(({ linkId }) => desired.mirror(linkId, topic) ?? [])
     .filter(({ state }) => state !== 'STOPPED')
-  const fenced = running.find(hasFenceAcls)
+  const fenced = running.find(record => hasFenceAcls(record) && !isReleased(destination.fence, record))
   if (fenced) return present.filter(name => fenced.operatorAcls?.includes(name))
   if (running.every(admitsWriters) && fence?.hasSizeLimit(topic)) return []
   const here = destination.acls()
@@ -95,6 +103,7 @@ export function isStandardFenceDeny({ desired, destination }: Parts, acl: AclBin
     return (
       record &&
       isFenced(record) &&
+      !isReleased(destination.fence, record) &&
       (record.fence ?? 'standard') === 'standard' &&
       !record.operatorAcls?.includes('deny')
     )

@@ -8,6 +8,7 @@ import {
   refusalWarnings,
 } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
+import { isReleased, RELEASED_WARNING } from '../../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { keptDenyWarnings } from '../acls/fence-acls.ts'
 
@@ -42,8 +43,10 @@ export async function previewHandOver(
 /** Never rejects. A controller that does not respond is a blocker, because only it can remove the fence. */
 export async function previewRelease(
   { fence }: Pick<Destination, 'fence'>,
-  { topicId, mirrorTopic, trueConfigs }: MirrorRecord,
+  record: MirrorRecord,
 ): Promise<ReleasePreview> {
+  if (isReleased(fence, record)) return { blocker: undefined, warnings: [RELEASED_WARNING] }
+  const { topicId, mirrorTopic, trueConfigs } = record
   try {
     const { refused = [], blocker } = (await fence?.releases?.check(topicId, trueConfigs, MAX_AGE_MS)) ?? {}
     if (blocker) return { blocker: blockerText(blocker), warnings: [] }
