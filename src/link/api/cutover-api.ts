@@ -109,6 +109,8 @@ export interface CutoverView extends Omit<CutoverRecord, 'topics' | Bookkeeping>
   readonly blockedTopics: readonly string[]
   /** Those of them whose DENY no cutover of this link created. */
   readonly deniedTopics?: readonly string[]
+  /** The stopped topics that have a DENY WRITE for `User:*` on this cluster now. Absent if there are none. */
+  readonly readOnlyTopics?: readonly string[]
   readonly waitingFor: string | undefined
   readonly topics: readonly { readonly mirrorTopic: string; readonly endOffsets: number[] }[]
 }

@@ -104,6 +104,7 @@ const cutoverData = (view: CutoverView, base: string, link: string): CutoverData
   write_block: view.writeBlock,
   blocked_topics: [...view.blockedTopics],
   ...(view.deniedTopics && { denied_topics: [...view.deniedTopics] }),
+  ...(view.readOnlyTopics && { read_only_topics: [...view.readOnlyTopics] }),
   quiet_period_ms: view.quietPeriodMs,
   start_time_ms: view.startTimeMs,
   deadline_ms: view.deadlineMs,

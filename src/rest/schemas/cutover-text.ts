@@ -31,3 +31,9 @@ const SENTENCES: Readonly<Record<CutoverData['write_block'], string>> = {
 /** Empty for a cutover without a block. An older node does not report the state of the block. */
 export const blockText = ({ write_block: state, blocks_writes: wasRequested }: Cutover): string =>
   SENTENCES[state] ?? (wasRequested ? SENTENCES.UNKNOWN : '')
+
+/** The result of a completed cutover. Its warnings name the read-only topics. */
+export const writableText = ({ read_only_topics: denied = [] }: Pick<CutoverData, 'read_only_topics'>): string =>
+  denied.length === 0
+    ? 'The topics are writable on this cluster.'
+    : `The topics are promoted, but a DENY WRITE for User:* keeps ${denied.length} of them read-only on this cluster.`

@@ -69,6 +69,8 @@ export const CutoverData = item('KafkaCutover', {
   blocked_topics: Type.Array(Type.String()),
   /** Those of them whose DENY no cutover of this link created. `cutover:unblock` does not remove it. */
   denied_topics: Type.Optional(Type.Array(Type.String())),
+  /** The promoted topics that a DENY WRITE for `User:*` keeps read-only on this cluster. Absent if there are none. */
+  read_only_topics: Type.Optional(Type.Array(Type.String())),
   quiet_period_ms: Type.Integer(),
   start_time_ms: Type.Integer(),
   /** The cutover is rolled back unless its promote is decided by then. */

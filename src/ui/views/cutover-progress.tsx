@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import { RESTART_CLIENTS } from '../../core/mirror-actions.ts'
 import type { CutoverData } from '../../rest/schemas/cutover.ts'
-import { blockText, hasEnded } from '../../rest/schemas/cutover-text.ts'
+import { blockText, hasEnded, writableText } from '../../rest/schemas/cutover-text.ts'
 import { AbortCutover } from '../actions/abort-cutover.tsx'
 import { mirrorRows } from '../live/mirror-rows.ts'
 import { mirrorHref } from '../live/problems.ts'
@@ -105,8 +105,8 @@ function Result({ cutover }: { readonly cutover: CutoverData }) {
       ) : null}
       {stranded === null ? <Notice tone="warn">The source could not be checked for stranded records.</Notice> : null}
       {isMirroredAgain ? null : (
-        <Notice tone={stranded === 0 && block !== 'MISSING' ? 'good' : 'calm'}>
-          <strong>The topics are writable on this cluster.</strong>{' '}
+        <Notice tone={stranded === 0 && block !== 'MISSING' && !cutover.read_only_topics ? 'good' : 'calm'}>
+          <strong>{writableText(cutover)}</strong>{' '}
           {stranded === 0 ? 'No stranded records were found at the source. ' : ''}
           {RESTART_CLIENTS}
         </Notice>

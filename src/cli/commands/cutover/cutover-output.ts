@@ -1,7 +1,7 @@
 /** Prints the readiness report and the result of a cutover. */
 import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
-import { blockText } from '../../../rest/schemas/cutover-text.ts'
+import { blockText, writableText } from '../../../rest/schemas/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printRows, printText, printWarnings } from '../../output.ts'
 import { counted, timeText } from '../../words.ts'
@@ -42,7 +42,7 @@ export function printCutover(context: CommandContext, { kind: _, metadata: __, .
       empty: '',
     })
     terminal.out(`\nTime without writers: ${timeText(cutover.time_without_writers_ms ?? 0)}\n`)
-    printText(terminal, `The topics are writable on this cluster. ${RESTART_CLIENTS} ${blockText(cutover)}`.trimEnd())
+    printText(terminal, `${writableText(cutover)} ${RESTART_CLIENTS} ${blockText(cutover)}`.trimEnd())
   }
   printWarnings(context, cutover.warnings)
 }

@@ -53,6 +53,17 @@ test('a cutover blocks, drains, syncs and promotes, and a repeated request retur
   deepEqual(fixture.source.admin.acls, block)
 })
 
+test('a completed cutover names the topics that a DENY keeps read-only on this cluster', async () => {
+  const fixture = await mirroring()
+  fixture.cluster.acls = { kind: 'acls', acls: [deny] }
+  await begin(fixture)
+  await run(fixture, 4)
+  deepEqual(view(fixture).readOnlyTopics, ['orders'])
+  match(String(view(fixture).warnings), /DENY WRITE for User:\* .* read-only.*orders/)
+  fixture.cluster.acls = { kind: 'acls', acls: [] }
+  equal(view(fixture).readOnlyTopics, undefined)
+})
+
 test('a repeated request counts the records that were stranded after the cutover', async () => {
   const fixture = await mirroring()
   await begin(fixture)

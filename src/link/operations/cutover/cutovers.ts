@@ -7,6 +7,7 @@ import { abortable, onAbort } from '../../../core/abort.ts'
 import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type {
   CutoverRecord,
@@ -30,6 +31,7 @@ import {
 } from '../../runtime/operation-context.ts'
 import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { writeDeniedTopics } from '../../tasks/acls/fence-acls.ts'
 import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
 import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
@@ -205,8 +207,14 @@ export class Cutovers implements CutoversApi {
     const known = writeBlockOf({ ...cutover, strandedRecords })
     const leftover = leftoverBlocks(cutover, this.#context.desired.mirrorsOf(linkId))
     const isClaim = known === 'CONFIRMED' || known === 'UNCONFIRMED'
+    const stopped = topics.flatMap(({ mirrorTopic, endOffsets }) => (endOffsets.length > 0 ? mirrorTopic : []))
+    const readOnlyTopics = writeDeniedTopics(this.#context.destination, cutover.state === 'COMPLETED' ? stopped : [])
+    const denial =
+      `A DENY WRITE for User:* on this cluster keeps these topics read-only: ${listed(readOnlyTopics)}. ` +
+      'Delete it with kafka-acls.sh if clients are to write.'
     return {
       ...cutover,
+      ...(readOnlyTopics.length > 0 && { readOnlyTopics }),
       topics,
       strandedRecords,
       writeBlock: isClaim && this.#blocks.isUnreadable(linkId) ? 'UNKNOWN' : known,
@@ -214,6 +222,7 @@ export class Cutovers implements CutoversApi {
       deniedTopics: blockedTopicsOf({ ...cutover, blocks: cutover.blocks.filter(({ createsDeny }) => !createsDeny) }),
       warnings: [
         ...cutover.warnings,
+        ...(readOnlyTopics.length > 0 ? [denial] : []),
         ...blockWarnings(cutover, leftover),
         ...retryWindowWarnings(this.#context, linkId),
       ],
