@@ -3,7 +3,7 @@ import type { CommandContext } from './context.ts'
 import { styled } from './printable-terminal.ts'
 import { type Fit, GAP, type Layout, layOut, type TextColumn } from './table-layout.ts'
 import type { Terminal } from './terminal.ts'
-import { displayWidth, padEnd, padStart, singleLine, wrapText } from './text-width.ts'
+import { displayWidth, padEnd, padStart, singleLine, wrapMessage, wrapText } from './text-width.ts'
 
 /** One column: heading for people, key for machines. */
 export interface Column<Row> {
@@ -64,7 +64,7 @@ export function printReport(
 ): void {
   const { lines, data, warnings = [] } = report
   if (context.format !== 'human') return printData(context, { ...data, warnings })
-  for (const line of lines) printText(context.terminal, line)
+  for (const line of lines) context.terminal.out(`${wrapMessage(line, context.terminal.columns())}\n`)
   printWarnings(context, warnings)
 }
 
@@ -72,6 +72,11 @@ export function printReport(
 export function printWarnings({ format, terminal }: CommandContext, warnings: readonly string[]): void {
   if (format !== 'human') return
   for (const warning of warnings) terminal.err(`${wrapText(`Warning: ${singleLine(warning)}`, terminal.columns())}\n`)
+}
+
+/** Prints to standard error. Only a screen gets it wrapped. */
+export function printError(terminal: Terminal, text: string): void {
+  terminal.err(terminal.errIsScreen ? wrapMessage(text, terminal.columns()) : text)
 }
 
 /** Precedes a table that would otherwise look like the result of a real run. Standard output keeps its format. */

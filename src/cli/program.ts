@@ -7,6 +7,7 @@ import { type CommandRow, longName, type OptionRow, takesValue } from './command
 import { COMMANDS, GLOBAL_OPTIONS, GROUPS } from './command-table.ts'
 import { type CliEnvironment, contextOf, type GlobalOptions } from './context.ts'
 import { EXIT, exitCodeOf, failureText } from './failure.ts'
+import { printError } from './output.ts'
 import { printableTerminal, styled } from './printable-terminal.ts'
 
 /** First word of an invocation by a completion script. */
@@ -42,7 +43,7 @@ export class Program {
       return code ?? EXIT.ok
     } catch (error) {
       if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage
-      this.#environment.terminal.err(failureText(error))
+      printError(this.#environment.terminal, failureText(error))
       return exitCodeOf(error)
     }
   }
@@ -62,7 +63,7 @@ export class Program {
       .configureOutput({
         writeOut: terminal.out,
         writeErr: terminal.err,
-        outputError: (text, write) => write(text.replace(/^error:/, 'Error:')),
+        outputError: text => printError(terminal, text.replace(/^error:/, 'Error:')),
         getOutHelpWidth: columns,
         getErrHelpWidth: columns,
         getOutHasColors: () => terminal.colours,

@@ -5,7 +5,7 @@ import type { LinkReport } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { failureText, PartlyFailed, withFlags } from '../../failure.ts'
-import { printData, printWarnings } from '../../output.ts'
+import { printData, printError, printWarnings } from '../../output.ts'
 import { counted } from '../../words.ts'
 
 interface Options {
@@ -32,7 +32,7 @@ export const deleteLinks: CommandAction<Options> = async (context, names, option
     } catch (error) {
       if (!(error instanceof RestFailure) || names.length === 1) throw error
       outcomes.push({ link_name: name, deleted: false, error_message: withFlags(error.message) })
-      context.terminal.err(failureText(error))
+      printError(context.terminal, failureText(error))
     }
   }
   if (context.format !== 'human') printData(context, outcomes)
