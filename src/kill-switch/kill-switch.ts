@@ -62,6 +62,9 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
   })
   const acls = await removableAcls(cluster, state, request)
   const byName = new Map(all.map(topic => [topic.name, topic]))
+  const ofState = byName.get(stateTopicName)?.partitions[0]?.replicaNodes ?? []
+  const firstRunning = ofState.findIndex(id => cluster.brokerIds.includes(id))
+  const nodeIds = ofState.slice(0, Math.max(firstRunning, 0))
   const names = selectedTopics(state, all, request)
   const topics = await mapBounded(names, TOPICS_IN_FLIGHT, async (name): Promise<TopicOutcome> => {
     try {
@@ -79,6 +82,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
         acls,
         keptAcls: mirror && keptFenceAcls(state, mirror),
         brokerIds: cluster.brokerIds,
+        nodeIds,
         keepRetention: request.keepRetention || (mirror?.stopping?.keepsRetention ?? linkKeepsRetention ?? false),
         syncedConfigs: link && copiedTopicConfigsOf(link.configs),
       })

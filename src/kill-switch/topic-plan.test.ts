@@ -130,3 +130,12 @@ test("a DENY that is also the operator's stays", () => {
   match(String(plan({ acls, mirror: undefined })?.warnings), /Create it again if it was yours too/)
   equal(plan({ acls, keptAcls: ['deny'], configs: new Map() }), undefined)
 })
+
+test('a mirror that is still on the nodes is released, although the operator has raised its size limit', () => {
+  const configs = new Map([...fenceConfigs, ['max.message.bytes', '5000']])
+  const facts = { configs, acls: new Set([aclKey(denyWrite('orders'))]) }
+  const released = plan({ ...facts, nodeIds: [1001] })
+  deepEqual([released?.acls, released?.replicas], [[denyWrite('orders')], [[2, 1]]])
+  equal(released?.configs.has('max.message.bytes'), false)
+  equal(plan({ ...facts, nodeIds: [1002] }), undefined)
+})

@@ -14,6 +14,8 @@ export interface TopicFacts {
   readonly mirror: (Pick<MirrorRecord, 'linkId' | 'trueConfigs' | 'fence' | 'retryWindow'> & FenceProgress) | undefined
   readonly configs: ReadonlyMap<string, string | null>
   readonly brokerIds: readonly number[]
+  /** The stopped replicas that come first in the state topic, as the nodes do. */
+  readonly nodeIds?: readonly number[]
   /** The `aclKey` of every ACL that may belong to a write fence. */
   readonly acls: ReadonlySet<string>
   /** The entries that are also an operator's or synced. */
@@ -57,7 +59,11 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     name => facts.acls.has(aclKey(entries[name])) && !kept.includes(name),
   )
   // The kill switch deletes the ACLs before the size limit, so only a node's interrupted release leaves them without it.
-  const hasFence = mirror?.state !== 'STOPPED' && (isLimited || (isBeingReleased(mirror) && ours.includes('deny')))
+  const isInterrupted = isBeingReleased(mirror) && ours.includes('deny')
+  // A release leaves the nodes first. On a topic that is still on them, the operator has changed the size limit.
+  const isOnNodes = topic.partitions.every(({ replicaNodes: [first = -1] }) => facts.nodeIds?.includes(first))
+  const isUnreleased = isLimited || (mirror !== undefined && isFenced(mirror) && isOnNodes && ours.includes('deny'))
+  const hasFence = mirror?.state !== 'STOPPED' && (isUnreleased || isInterrupted)
   if (!hasFence && !isLeftOnNodes(facts)) return undefined
   const offline = topic.partitions.filter(({ leaderId }) => leaderId < 0).map(({ partitionIndex }) => partitionIndex)
   if (offline.length > 0)
@@ -78,9 +84,9 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
     mirror,
     inSync,
     replicas: live.map(partition => [...partition.inSync, ...partition.lagging]),
-    holdsSourceProducers: hasFence && isLimited && !(mirror && isOrdinaryLog(mirror.state)),
+    holdsSourceProducers: hasFence && isUnreleased && !(mirror && isOrdinaryLog(mirror.state)),
     acls: hasFence ? ours.map(name => entries[name]) : [],
-    configs: hasFence && isLimited ? restoredConfigs(facts) : new Map(),
+    configs: hasFence && isUnreleased ? restoredConfigs(facts) : new Map(),
     fencedConfigs: facts.configs,
     warnings: [
       ...warningsOf(facts, Math.min(...inSync.map(({ length }) => length))),
