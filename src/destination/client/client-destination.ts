@@ -97,11 +97,12 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     clock,
     logger,
   })
+  const term = (): number | undefined => members.stateLog.leadership.term
   const fence = new ClientFence({
     cache,
     store,
     changes,
-    term: () => members.stateLog.leadership.term,
+    term,
     principal,
     likelyPrincipals,
     client,
@@ -120,8 +121,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const finish: ClientAppender['finish'] = (...request) =>
     appender.finish(...request).finally(() => changes.outlastLost())
   const calls = new FinishCalls({ appender: { finish }, membership, send: options.finishAt, clock })
-  const coordinates = (): boolean => members.stateLog.leadership.term !== undefined
-  const admin = new TopicAdmin(client, cache, fence, coordinates)
+  const coordinates = (): boolean => term() !== undefined
+  const admin = new TopicAdmin(client, cache, fence, term)
   const groups = clientGroups({ client, mayWrite: coordinates, commits, clock, random })
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
   const needsState = (): boolean => coordinates() || !membership.hasLease()

@@ -23,17 +23,19 @@ interface FailedValidation {
 export class TopicAdmin {
   readonly #cache: ClusterCache
   readonly #fence: ClientFence
+  readonly #term: () => number | undefined
   readonly #validate: Creation
   readonly #create: Creation
   readonly #grow: ReturnType<typeof topicGrowths>
 
-  constructor(client: KafkaClient, cache: ClusterCache, fence: ClientFence, coordinates: () => boolean) {
+  constructor(client: KafkaClient, cache: ClusterCache, fence: ClientFence, term: () => number | undefined) {
+    this.#term = term
     this.#cache = cache
     this.#fence = fence
     this.#validate = topicCreations(client, true)
     this.#create = topicCreations(client, false, () => {
       // The next link coordinator would take this node's topic for a client's, and remove its fence.
-      if (!coordinates()) throw new Error('this node is no longer the link coordinator')
+      if (term() === undefined) throw new Error('this node is no longer the link coordinator')
     })
     this.#grow = topicGrowths(client)
   }
@@ -42,6 +44,7 @@ export class TopicAdmin {
     const { name, partitions } = request
     const { acls } = this.#fence
     const predecessor = this.#cache.topics.byName(name)
+    const term = this.#term()
     // Only an earlier attempt fences a name. It may have created the topic, or its request may still arrive.
     const isRepeated = !validateOnly && acls.isFenced(name)
     // The cache may lack a new topic of this name, whose producers the fence would interrupt.
@@ -54,7 +57,8 @@ export class TopicAdmin {
       await acls.guard(name)
     } catch (error) {
       const message = messageOf(error)
-      if (isRepeated && !(error instanceof AclsRefused)) return { ok: false, reason: 'unknown', message }
+      const mayExist = term !== this.#term() || (isRepeated && !(error instanceof AclsRefused))
+      if (mayExist) return { ok: false, reason: 'unknown', message }
       await acls.release(name)
       return { ok: false, reason: 'failed', message }
     }
@@ -62,6 +66,7 @@ export class TopicAdmin {
       result => (result.errorCode === ErrorCode.NONE ? undefined : failureOf(result)),
       (error): Failure => ({ ok: false, reason: 'unknown', message: messageOf(error) }),
     )
+    if (failure && term !== this.#term()) return { ...failure, reason: 'unknown' }
     const mayBeOurs = failure?.reason === 'unknown' || (isRepeated && failure?.reason === 'exists')
     if (failure && !mayBeOurs) await acls.release(name)
     return failure ?? (await this.#learn(fenced))

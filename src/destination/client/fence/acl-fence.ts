@@ -8,7 +8,13 @@ import { Batcher } from '../../../core/batcher.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { listed } from '../../../core/listed.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
-import { type AclBinding, type AclRefusal, type ClusterAcls, fenceAllowOf } from '../../../link/ports/index.ts'
+import {
+  type AclBinding,
+  type AclRefusal,
+  type ClusterAcls,
+  fenceAllowOf,
+  NotLinkCoordinator,
+} from '../../../link/ports/index.ts'
 import { aclKey } from '../../../metadata/acl.ts'
 import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
 import type { ClusterCache } from '../cache/cluster-cache.ts'
@@ -342,7 +348,14 @@ export class AclFence {
     if (lostDeletions !== this.#polled.lostDeletions) await changes.outlastLost()
     else if (term === this.#polled.term) return
     await cache.pollAcls()
+    this.#assertTerm(term)
     this.#polled = { term, lostDeletions }
+  }
+
+  /** Another link coordinator may have fenced or released the topic while this node waited or was frozen. */
+  #assertTerm(term: number | undefined): void {
+    if (term === undefined || term !== this.#options.term())
+      throw new NotLinkCoordinator('this node is no longer the link coordinator')
   }
 
   /** Resolves to the refusals by topic. They must not hold up the other topics. */
@@ -365,13 +378,16 @@ export class AclFence {
   async #release(topics: readonly string[]): Promise<void> {
     const released = new Set(topics.filter(topic => this.isFenced(topic)))
     if (released.size === 0) return
+    const term = this.#options.term()
     // A CreateAcls request without a response could arrive after the release, and keep clients out for good.
     await this.#options.changes.outlastLost()
+    this.#assertTerm(term)
     const mirrors = this.#denied.keys().filter(topic => !released.has(topic))
     await this.#withheld.release([...released], mirrors)
     const denies = [...released].flatMap(topic => this.#deniesOf(topic))
     requireNoRefusal(await this.#acls.delete(denies), 'the write fence could not be removed', DELETE_THEM)
     await this.#kept.release([...released])
+    this.#assertTerm(term)
     await Promise.all([...released].map(topic => this.#denied.put(topic, undefined)))
   }
 

@@ -295,3 +295,16 @@ test('a mirror is fenced although the response to the removal of an earlier fenc
   await created
   equal(bench.allows('app', 'WRITE', 'orders'), false)
 })
+
+// The next link coordinator had fenced the name again. Without the record, its release left the DENY behind.
+test('a link coordinator that is deposed during a release keeps the record of the fence', async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  await destination.createAcls([allow('app', 'ord', prefixed)])
+  const topicId = await createMirror(destination, 'orders')
+  bench.interceptions.set(DeleteAclsApi.key, () => {
+    bench.leadership.term = undefined
+  })
+  await rejects(release(destination, topicId), /no longer the link coordinator/)
+  ok(bench.stored.has('fence/orders'))
+})
