@@ -232,6 +232,7 @@ function writerTopics({ cache, fence, members: { membership } }: Parts): WriterT
     refresh: topicId => cache.refresh(topicId),
     idAt: (brokerId, topic) => cache.topics.idAt(brokerId, topic),
     config: (topicId, key) => cache.config(topicId, key)?.value,
+    reloadConfigs: async topicId => await cache.configs.load(cache.requireTopic(topicId)),
     async suspendCompaction(topicId, partition) {
       const topic = cache.requireTopic(topicId)
       const mayAlter = () => membership.owns(topicId, partition) && fence.acls.isFenced(topic.name)

@@ -16,6 +16,7 @@ export class KeylessRecords {
   readonly #log: LeaderLog
   readonly #options: { readonly topics: WriterTopics; readonly clock: Clock }
   #suspendedUntilMs = Number.NEGATIVE_INFINITY
+  #lastRefusal: string | undefined
 
   constructor(log: LeaderLog, options: { readonly topics: WriterTopics; readonly clock: Clock }) {
     this.#log = log
@@ -25,12 +26,19 @@ export class KeylessRecords {
   /** Rejects with the error of a write, or with a transient one if suspending compaction can remove its cause. */
   async rethrow(error: unknown): Promise<never> {
     const { topics, clock } = this.#options
-    const { topicId, partition, isCompacted } = this.#log
+    const { topicId, partition } = this.#log
     if (!(error instanceof WriteRefused && hasErrorCode(error.cause, ErrorCode.INVALID_RECORD))) throw error
-    if (isCompacted) {
+    // The link coordinator may have resumed compaction since this node's last poll.
+    if (!this.#log.isCompacted) await topics.reloadConfigs(topicId)
+    if (this.#log.isCompacted) {
       this.#suspendedUntilMs = clock.monotonicMs() + SUSPENSION_MS
       await topics.suspendCompaction(topicId, partition)
-    } else if (clock.monotonicMs() >= this.#suspendedUntilMs) throw error
+    } else if (clock.monotonicMs() >= this.#suspendedUntilMs) {
+      // Another node may have suspended it since the refusal, so only a repeated one is final.
+      const isRepeated = this.#lastRefusal === error.message
+      this.#lastRefusal = error.message
+      throw isRepeated ? error : new Error(error.message)
+    }
     throw new Error('compaction of the mirror topic is being suspended, because the source has records without a key')
   }
 

@@ -356,6 +356,14 @@ test('compaction is suspended for records without a key', async () => {
   assert.equal(log.cleanupPolicy, 'compact,delete')
 })
 
+test('a record without a key does not fail a mirror whose compaction was resumed since the last poll', async () => {
+  const { fixture } = await mirrored('rnr', prepared => {
+    prepared.kafka.partition(0).cleanupPolicy = 'compact,delete'
+    prepared.stalePolicy = 'delete'
+  })
+  fixture.assertExact()
+})
+
 test('a record that cannot fit fails the mirror at its offset', async () => {
   const { fixture, log } = await mirrored('r', ({ source }) => {
     source.push({ timestamp: 1, key: 'a', value: 'b' }, { timestamp: 1, key: 'a', value: 'x'.repeat(300) })

@@ -44,6 +44,8 @@ export interface WriterTopics {
   idAt(brokerId: number, topic: string): Promise<Uuid | undefined>
   /** The effective value of a topic config. */
   config(topicId: Uuid, key: string): string | null | undefined
+  /** Resolves when `config` shows what the cluster has now. */
+  reloadConfigs(topicId: Uuid): Promise<unknown>
   /** Resolves when the topic accepts records without a key. It does so until every partition has resumed compaction. */
   suspendCompaction(topicId: Uuid, partition: number): Promise<void>
   /** Sends no request unless the partition has suspended compaction. */

@@ -53,6 +53,8 @@ export class MirrorFixture {
   startOffset = 0
   policy: FillPolicy = { gaps: 'markers', tombstones: false }
   batchBytesMax = 200
+  /** The cleanup policy that the nodes see until they reload the configs. */
+  stalePolicy: string | undefined
   /** The offsets in a fetch response. */
   fetchSize: () => number = () => 1000
   #tenures = 0
@@ -272,7 +274,11 @@ export class MirrorFixture {
         routes = current()
       },
       idAt: async () => this.topicId,
-      config: (_, key) => (key === 'cleanup.policy' ? log.cleanupPolicy : String(this.batchBytesMax)),
+      config: (_, key) =>
+        key === 'cleanup.policy' ? (this.stalePolicy ?? log.cleanupPolicy) : String(this.batchBytesMax),
+      reloadConfigs: async () => {
+        this.stalePolicy = undefined
+      },
       suspendCompaction: async () => {
         suspended ??= log.cleanupPolicy
         log.cleanupPolicy = 'delete'
