@@ -1,0 +1,121 @@
+/** The operator, who sends requests to the link coordinator and does not wait for the responses. */
+import { messageOf } from '../../../../src/core/errors.ts'
+import type { MirrorActionOptions } from '../../../../src/core/mirror-actions.ts'
+import type { Engine } from '../../../../src/link/engine.ts'
+import type { Mirror } from './mirror.ts'
+import { type Feature, GROUP, LINK } from './plan.ts'
+import type { Site } from './site.ts'
+import type { ProcessClock } from './virtual-time.ts'
+
+export class Operator {
+  linkDeletion: 'requested' | 'accepted' | undefined
+  readonly #site: Site
+  readonly #pending = new Set<{ readonly text: string; readonly clock: ProcessClock }>()
+
+  constructor(site: Site) {
+    this.#site = site
+  }
+
+  /** The requests that a living process has not responded to. */
+  get pending(): string[] {
+    return [...this.#pending].flatMap(({ text, clock }) => (clock.isKilled ? [] : text))
+  }
+
+  /** The actions that the plan enables. Stops come later, so that there is something to stop. */
+  actions(mayStop: boolean): (() => void)[] {
+    const site = this.#site
+    const mirror = (): Mirror => site.pick(site.mirrors)
+    const some = (): Mirror[] => (site.random() < 0.2 ? site.mirrors : [mirror()])
+    const acceptFillers = (): MirrorActionOptions => ({ acceptFillers: site.random() < 0.5 })
+    const all: { readonly [Name in Feature]?: () => void } = {
+      pauses: () => this.alter('pause', some()),
+      ...(mayStop && {
+        promotes: () => this.alter('promote', some()),
+        failovers: () => this.alter('failover', some(), acceptFillers()),
+        linkDeletion: () => this.deleteLink(),
+      }),
+    }
+    const always = [() => this.alter('resume', site.mirrors, acceptFillers()), () => this.createMirror(mirror())]
+    return [...always, ...[...site.plan.features].flatMap(feature => all[feature] ?? [])]
+  }
+
+  /** Promotes all mirrors or fails them over, if the plan enables either. */
+  stop(): void {
+    const { plan, mirrors } = this.#site
+    if (plan.has('failovers')) this.alter('failover', mirrors, { acceptFillers: true })
+    else if (plan.has('promotes')) this.alter('promote', mirrors)
+  }
+
+  createLink(): void {
+    const ids = { sourceClusterId: undefined, destinationClusterId: undefined, remoteClusterId: undefined }
+    const request = { ...ids, name: LINK, clusterLinkId: undefined, configs: this.#site.plan.linkProperties }
+    this.#send('create the link', async engine => {
+      await engine.createLink(request, { validateOnly: false, validateLink: true })
+    })
+  }
+
+  createMirror(mirror: Mirror): void {
+    if (mirror.accepted.has('create') || this.linkDeletion) return
+    const request = { sourceTopicName: mirror.name, mirrorTopicName: undefined, replicationFactor: undefined }
+    this.#send(`create ${mirror.name}`, async engine => {
+      await engine.createMirror(LINK, { ...request, configs: new Map() })
+      mirror.accepted.add('create')
+    })
+  }
+
+  alter(
+    action: 'pause' | 'resume' | 'promote' | 'failover',
+    selected: readonly Mirror[],
+    options: MirrorActionOptions = {},
+  ): void {
+    const site = this.#site
+    const mirrors = selected.filter(mirror => mirror.topicId && !mirror.isReleased)
+    const names = mirrors.map(({ name }) => name)
+    const isStop = action === 'promote' || action === 'failover'
+    if (names.length === 0) return
+    this.#send(`${action} ${names} ${JSON.stringify(options)}`, async engine => {
+      for (const { requestedMs } of mirrors)
+        if (isStop) requestedMs[action] ??= site.elapsedMs
+        else if (options.acceptFillers) requestedMs.acceptFillers ??= site.elapsedMs
+      const rows = await engine.alterMirrors(LINK, action, { ...options, selection: { names }, validateOnly: false })
+      for (const { mirrorTopicName, errorCode } of rows)
+        if (isStop && errorCode === null) mirrors[names.indexOf(mirrorTopicName)]?.accepted.add('stop')
+      return rows.map(({ errorMessage }) => errorMessage ?? 'accepted').join('; ')
+    })
+  }
+
+  adoptGroup(): void {
+    this.#site.count('adopted groups')
+    this.#send('adopt the group', engine => engine.adoptGroup(LINK, GROUP))
+  }
+
+  /** It fails all mirrors over. */
+  deleteLink(): void {
+    const site = this.#site
+    this.#send('delete the link', async engine => {
+      this.linkDeletion ??= 'requested'
+      for (const { requestedMs } of site.mirrors) requestedMs.failover ??= site.elapsedMs
+      await engine.deleteLink(LINK, { force: true, validateOnly: false })
+      this.linkDeletion = 'accepted'
+      site.count('link deletions')
+    })
+  }
+
+  #send(text: string, request: (engine: Engine) => Promise<unknown>): void {
+    const site = this.#site
+    const node = site.nodes.find(({ engine }) => engine?.ready)
+    if (!node?.engine) return
+    const pending = { text, clock: node.clock }
+    site.note(`the operator requests of node ${node.id}: ${text}`)
+    this.#pending.add(pending)
+    void request(node.engine)
+      .catch(error => {
+        if (error instanceof TypeError || error instanceof RangeError) throw error
+        return messageOf(error)
+      })
+      .then(result => {
+        this.#pending.delete(pending)
+        site.note(`response to ${text}: ${result ?? 'accepted'}`)
+      })
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * One history of client mode, from its seed alone. Nodes with the product's wiring mirror between two brokers in
+ * memory, through faults and operator actions. Then the faults end, all mirrors settle, and all of them are stopped.
+ */
+import { AssertionError } from 'node:assert'
+import { messageOf } from '../../../../src/core/errors.ts'
+import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
+import { FindCoordinatorApi } from '../../../../src/protocol/messages/10-find-coordinator.ts'
+import type { Simulator } from '../histories.ts'
+import {
+  APPLICATION,
+  aclOf,
+  applicationGrant,
+  NODE_PERMISSIONS,
+  SYNCED_APPLICATION,
+  TOPIC_PREFIX,
+} from './destination-rules.ts'
+import { checkStopped, hasTombstones, unsettled } from './ending.ts'
+import { Faults } from './faults.ts'
+import { Mirror } from './mirror.ts'
+import { Operator } from './operator.ts'
+import { GROUP } from './plan.ts'
+import { SimulatedNode } from './simulated-node.ts'
+import { Site } from './site.ts'
+import { checkStatus, viewOf } from './status-checks.ts'
+import { VirtualTime } from './virtual-time.ts'
+
+const STEPS = 60
+/** How long the nodes may take to settle once the faults have ended. */
+const SETTLE_MS_MAX = 5 * 60_000
+/** The last entries of the trace in the message of a failure. The environment variable STEPS asks for more. */
+const STEPS_SHOWN = Number(process.env['STEPS'] ?? 40)
+
+export async function simulateClient(seed: number): Promise<Pick<Site, 'trace' | 'counts'>> {
+  const time = new VirtualTime()
+  let site!: Site
+  try {
+    await time.run(seededRandom(~seed), async () => {
+      site = new Site(seed, time)
+      await new History(site).run()
+    })
+  } catch (cause) {
+    const steps = site.trace.slice(-STEPS_SHOWN).join('\n  ')
+    const where = cause instanceof Error && cause.name !== 'AssertionError' ? cause.stack : messageOf(cause)
+    throw new Error(`seed ${seed} at ${site.elapsedMs} ms: ${where}\n  ${site.plan}\n  ${steps}`, { cause })
+  }
+  site.count('seconds', Math.round(site.elapsedMs / 1000))
+  return { trace: site.trace, counts: site.counts }
+}
+
+export const clientSimulator: Simulator = {
+  script: 'simulate:client',
+  run: async seed => (await simulateClient(seed)).counts,
+}
+
+class History {
+  readonly #site: Site
+  readonly #faults: Faults
+  readonly #operator: Operator
+
+  constructor(site: Site) {
+    this.#site = site
+    this.#faults = new Faults(site)
+    this.#operator = new Operator(site)
+  }
+
+  async run(): Promise<void> {
+    const site = this.#site
+    await this.#startClusters()
+    for (let id = 1; id <= site.plan.nodes; id++) site.nodes.push(new SimulatedNode(id, site))
+    await this.#until(() => (site.coordinator ? undefined : 'there is no link coordinator'))
+    this.#operator.createLink()
+    await this.#until(() => (site.coordinator?.listLinks().length ? undefined : 'the link is not created'))
+    const firstStop = site.below(STEPS)
+    // A stop is most likely to go wrong while a request is delayed.
+    const stopSoon = (): unknown => site.random() < 0.4 && site.time.after(site.below(500), () => this.#operator.stop())
+    for (let step = 0; step < STEPS; step++) {
+      if (step === firstStop) this.#faults.onDelayed = stopSoon
+      if (step === 1) for (const mirror of site.mirrors) if (site.random() < 0.8) this.#operator.createMirror(mirror)
+      await this.#step(step >= firstStop)
+      await site.pass(Math.round(site.random() ** 3 * 4000))
+      await this.#check()
+    }
+    await this.#heal()
+    await this.#stopAll()
+  }
+
+  async #startClusters(): Promise<void> {
+    const site = this.#site
+    const { source, destination } = site
+    const onImage = (): void => {
+      try {
+        for (const mirror of destination.isUp ? site.mirrors : []) mirror.checkFence()
+      } catch (error) {
+        site.fail(messageOf(error))
+      }
+    }
+    destination.onStarted = async ({ controller }) => {
+      this.#faults.installPolicy()
+      await controller.subscribe({ name: 'applications', onImage })
+    }
+    await Promise.all([source.broker.start(), destination.start()])
+    const grants = NODE_PERMISSIONS.map(permission => aclOf('lockstep', 'ALLOW', permission))
+    await destination.node.controller.acls.createAcls([...grants, applicationGrant(APPLICATION)])
+    await source.broker.node.controller.acls.createAcls([applicationGrant(SYNCED_APPLICATION)])
+    await source.broker.node.call(FindCoordinatorApi, { key: GROUP }, { version: 3 })
+    for (const name of ['orders', 'payments', 'returns'].slice(0, 1 + site.below(3)))
+      site.mirrors.push(new Mirror(site, await source.createTopic(TOPIC_PREFIX + name)))
+  }
+
+  async #step(mayStop: boolean): Promise<void> {
+    const site = this.#site
+    const { source, plan } = site
+    const chance = (share: number): boolean => site.random() < share
+    const mirror = site.pick(site.mirrors)
+    const isFaulty = chance(0.3)
+    if (isFaulty) await site.pick<(() => unknown) | undefined>(this.#faults.actions)?.()
+    for (const partition of source.partitions) if (chance(0.2)) await source.produce(partition)
+    if (plan.has('groups') && chance(0.3)) await source.commitOffset(site.pick(source.partitions))
+    if (plan.has('sourceRetention') && chance(0.1)) await source.deleteRecords(site.pick(source.partitions))
+    if (plan.has('sourceConfigs') && chance(0.1)) await source.alterConfigs(mirror.source)
+    if (chance(0.1)) await mirror.writeAsApplication(site.pick(mirror.partitions))
+    if (chance(isFaulty ? 0.3 : 0.08)) site.pick(this.#operator.actions(mayStop))()
+  }
+
+  async #check(): Promise<void> {
+    const site = this.#site
+    for (const mirror of site.destination.isUp ? site.mirrors : []) {
+      await mirror.checkRecords()
+      await checkStatus(site, mirror)
+    }
+  }
+
+  async #heal(): Promise<void> {
+    const site = this.#site
+    site.note('the faults end')
+    await this.#faults.heal()
+    for (const partition of site.source.partitions) await site.source.endTransactions(partition)
+    await this.#until(() => (site.elapsedMs > this.#faults.lastArrivalMs ? undefined : 'a request is in flight'))
+    await this.#until(() => unsettled(site, this.#operator))
+  }
+
+  async #stopAll(): Promise<void> {
+    const site = this.#site
+    site.note('all mirrors have settled')
+    const running = (): Mirror[] => site.mirrors.filter(mirror => mirror.topicId && !mirror.isReleased)
+    for (const mirror of running()) {
+      const isActive = site.coordinator && viewOf(site.coordinator, mirror)?.status === 'ACTIVE'
+      if (isActive) site.count('caught-up mirrors')
+      if (isActive && !hasTombstones(mirror) && site.random() < 0.7) this.#operator.alter('promote', [mirror])
+      else this.#operator.alter('failover', [mirror], { acceptFillers: true })
+    }
+    await this.#until(async () => {
+      const names = running().map(({ name }) => name)
+      return (await unsettled(site, this.#operator)) ?? (names.length > 0 ? `${names} does not stop` : undefined)
+    })
+    const { coordinator } = site
+    for (const mirror of site.mirrors) if (coordinator && mirror.topicId) await checkStopped(site, mirror, coordinator)
+  }
+
+  /** Lets time pass, with all checks, until nothing is missing. */
+  async #until(missing: () => string | undefined | Promise<string | undefined>): Promise<void> {
+    const site = this.#site
+    const untilMs = site.elapsedMs + SETTLE_MS_MAX
+    for (let waitMs = 250; ; waitMs = Math.min(2 * waitMs, 2000)) {
+      await this.#check()
+      const text = await missing()
+      if (text === undefined) return
+      if (site.elapsedMs > untilMs) throw new AssertionError({ message: `${SETTLE_MS_MAX} ms without faults: ${text}` })
+      await site.pass(waitMs)
+    }
+  }
+}
