@@ -22,11 +22,12 @@ type Wait =
  * - `batches`: the leader has appended a batch of this node at the expected offset. So every earlier gap is full, and
  *   no other node has reached the next one.
  * - `gaps`: the log may move without this node, also into the next gap.
- * - `everything`: one of them carries markers, which no sequence refuses.
+ * - `everything`: sequences do not protect against one of them. It carries markers, or records so old that the leader
+ *   can forget their producer right after it.
  */
 type Reach = 'batches' | 'gaps' | 'everything'
 
-type ReachEvent = 'appended' | 'inherited' | 'moved' | 'lost batches' | 'lost markers'
+type ReachEvent = 'appended' | 'inherited' | 'moved' | 'lost batches' | 'lost unguarded'
 
 const toGaps = { batches: 'gaps', gaps: 'gaps', everything: 'everything' } as const
 
@@ -35,7 +36,7 @@ const nextReach: Readonly<Record<ReachEvent, Readonly<Record<Reach, Reach>>>> = 
   inherited: toGaps,
   moved: toGaps,
   'lost batches': toGaps,
-  'lost markers': { batches: 'everything', gaps: 'everything', everything: 'everything' },
+  'lost unguarded': { batches: 'everything', gaps: 'everything', everything: 'everything' },
 }
 
 export class LateRequests {
@@ -68,8 +69,8 @@ export class LateRequests {
     return this.#reach === 'batches' ? 0 : this.remainingMs
   }
 
-  /** True if one of them carries markers, which no sequence refuses. */
-  get hasMarkers(): boolean {
+  /** True if sequences do not protect against one of them. */
+  get hasUnguarded(): boolean {
     return this.#reach === 'everything'
   }
 
@@ -95,7 +96,7 @@ export class LateRequests {
   }
 
   /** Requests of this node got no response. If they are all appended, the log ends at `endOffset`. */
-  lost(endOffset: number, kind: 'batches' | 'markers'): void {
+  lost(endOffset: number, kind: 'batches' | 'unguarded'): void {
     const untilMs = this.#extendedMs
     this.#wait =
       this.remainingMs > 0 ? { kind: 'timed', untilMs } : { kind: 'timed-or-complete', untilMs, completeAt: endOffset }

@@ -8,7 +8,7 @@ import type { ProducerState } from '../../../client/partition-requests.ts'
 import { type Clock, sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Logger } from '../../../core/logger.ts'
-import { incrementSequence, isControl } from '../../../protocol/batches/batch-header.ts'
+import { incrementSequence, isControl, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { BatchWrite } from '../records/plan-writes.ts'
 import { stampBatch } from '../records/stamp-batch.ts'
@@ -274,7 +274,8 @@ export class LogCursor {
         if (inFlight.length === 0) isGuarded = this.#isGuarded()
         isGuarded &&= this.#isRecent(batch.maxTimestamp)
         // Another replica of the source can have records in a gap that late markers will fill.
-        if ((!isGuarded || this.#late.hasMarkers) && !this.isSettled) throw new MustWait(this.lateMs)
+        const mayCollide = !isGuarded || this.#late.hasUnguarded
+        if (!this.isSettled && (mayCollide || !this.#beginsRecently(batch))) throw new MustWait(this.lateMs)
         const bytes = stampBatch(batch.bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
         this.#sequence = incrementSequence(this.#sequence, batch.count)
         nextOffset += batch.count
@@ -295,7 +296,7 @@ export class LogCursor {
       errors.push(error)
     }
     await Promise.all(inFlight)
-    if (isLost) this.#late.lost(sentEnd, 'batches')
+    if (isLost) this.#late.lost(sentEnd, isGuarded ? 'batches' : 'unguarded')
     if (errors.length > 0) this.#markUnconfirmed(target)
     return errors
   }
@@ -319,7 +320,7 @@ export class LogCursor {
     const failed = (error: unknown) => {
       this.#markUnconfirmed(target)
       if (mayArriveLate(error)) {
-        this.#late.lost(this.#end + markers.count, 'markers')
+        this.#late.lost(this.#end + markers.count, 'unguarded')
         this.interruptions++
       }
       throw refusalOf(error, this.#end, MARKER_REMEDIES)
@@ -459,6 +460,11 @@ export class LogCursor {
   /** Kafka expires a producer by the timestamp of its last record, not by the time of the append. */
   #isRecent(timestamp: number): boolean {
     return this.#options.clock.nowMs() - timestamp < this.#options.producerIdExpirationMs / 2
+  }
+
+  /** The late batch of a previous owner may hold only the first records of this one. */
+  #beginsRecently({ bytes }: BatchWrite): boolean {
+    return this.#isRecent(Number(readBatchHeader(bytes, 0).baseTimestamp))
   }
 
   #isOutdated(): boolean {

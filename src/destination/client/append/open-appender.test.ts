@@ -127,6 +127,18 @@ for (const [api, pattern] of [
     fixture.assertExact()
   })
 
+// The late batch made the producer expire, so the leader accepted the retry, which had been merged with recent records.
+test('recent records wait for a delayed batch of old ones', async () => {
+  const { fixture, node, log, clock } = await mirrored('r')
+  fixture.produce('o')
+  await failNext(fixture, 'Produce', { kind: 'delay', ms: 2000 })
+  fixture.produce('r'.repeat(5))
+  await clock.advance(1900)
+  assert.equal(log.logEnd, 1)
+  await fixture.caughtUp(node)
+  fixture.assertExact()
+})
+
 test('lost responses cost no wait if the log shows that the requests were appended', async () => {
   const { fixture, node, clock } = await mirrored('o-')
   for (const api of ['Produce', 'WriteTxnMarkers']) {
