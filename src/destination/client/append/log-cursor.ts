@@ -267,7 +267,9 @@ export class LogCursor {
     try {
       for await (const batch of batches) {
         // Without producer state the leader accepts any sequence, so a batch would take the place of a refused one.
-        while (inFlight.length >= (isGuarded ? BATCHES_IN_FLIGHT_MAX : 1)) await inFlight.shift()
+        // An old batch goes alone too. The next owner could not tell that it may still arrive, and expire the producer.
+        const mayPipeline = isGuarded && this.#isRecent(batch.maxTimestamp)
+        while (inFlight.length >= (mayPipeline ? BATCHES_IN_FLIGHT_MAX : 1)) await inFlight.shift()
         if (errors.length > 0) break
         signal?.throwIfAborted()
         if (batch.baseOffset !== nextOffset) throw new RangeError(`offset ${batch.baseOffset} is not ${nextOffset}`)

@@ -92,6 +92,17 @@ for (const [kind, sent] of [
     fixture.assertExact()
   })
 
+// The next owner sees only recent records at its position, and sends them at once. If a late batch of old ones had
+// followed those, the leader could have expired the producer, and would accept the repeated records at wrong offsets.
+test('a batch of old records is not sent behind a recent one that is in flight', async () => {
+  const { fixture, node } = await mirrored('r')
+  fixture.produce(`r${'o'.repeat(40)}`)
+  await failNext(fixture, 'Produce', { kind: 'refuse' })
+  assert.equal(countOf(fixture, 'Produce'), 2)
+  await fixture.caughtUp(node)
+  fixture.assertExact()
+})
+
 test('a delayed batch is not appended twice, although the producer expires', async () => {
   const { fixture, node, log, clock } = await mirrored('o')
   fixture.produce('o')
