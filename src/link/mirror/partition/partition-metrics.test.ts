@@ -1,4 +1,4 @@
-/** The time lag of a partition whose fetches are throttled. */
+/** The time lag of a partition whose fetches are throttled, fail or stop. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { PartitionMetrics } from './partition-metrics.ts'
@@ -45,4 +45,16 @@ test('an outage during a throttle does not reset the time lag', () => {
   metrics.throttled(5000)
   metrics.silent('no response', 8000)
   equal(metrics.progressAt(9000).lagMs, 4000)
+})
+
+test('an outage or a pause does not reset the time lag of a partition that already saw nothing of its source', () => {
+  const paused = caughtUp().metrics
+  paused.onFetchStopped(5000)
+  paused.silent('no response', 60_000)
+  equal(paused.lagsAt(61_000).lagMs, 56_000)
+
+  const denied = caughtUp().metrics
+  denied.transientError = 'not authorized'
+  denied.onFetchStopped(60_000)
+  equal(denied.lagsAt(61_000).lagMs, 60_000)
 })

@@ -202,7 +202,7 @@ export class PartitionMetrics {
 
   /** Called after a pause, a failure or a stop. */
   onFetchStopped(atMs: number): void {
-    if (this.#isFetching && this.silentSinceMs === undefined) this.#unseenFrom(atMs)
+    this.#unseenFrom(atMs)
     this.#isFetching = false
     this.silentSinceMs = undefined
     this.traffic.reset()
@@ -210,22 +210,22 @@ export class PartitionMetrics {
 
   /** The source's leader did not respond. */
   silent(message: string, atMs: number): void {
-    this.transientError = message
-    if (this.silentSinceMs !== undefined) return
-    this.silentSinceMs = atMs
     this.#unseenFrom(atMs)
+    this.transientError = message
+    this.silentSinceMs ??= atMs
   }
 
   /** A rate limit delays the next fetch. That is no error, but the time lag grows until the next response. */
   throttled(atMs: number): void {
     if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = atMs
-    if (this.#isResponding) this.#unseenFrom(atMs)
+    this.#unseenFrom(atMs)
     this.#throttledAtMs = atMs
   }
 
+  /** A partition that already saw nothing of its source keeps its time lag, which would otherwise start again at 0. */
   #unseenFrom(atMs: number): void {
     const log = this.logState()
-    if (log && !this.#isThrottled) this.lag.silentFrom(atMs, readableEnd(log))
+    if (log && this.#isUpToDate) this.lag.silentFrom(atMs, readableEnd(log))
   }
 
   /** The limit that has kept the partition from a fetch response, if any. */
