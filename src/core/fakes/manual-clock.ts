@@ -5,7 +5,8 @@ import type { Clock, Timer } from '../clock.ts'
 export class ManualClock implements Clock {
   #now: number
   #monotonic = 0
-  #timers: { at: number; action: () => void }[] = []
+  /** The next one is last. */
+  readonly #timers: { at: number; action: () => void }[] = []
 
   constructor(startMs = 1_700_000_000_000) {
     this.#now = startMs
@@ -21,10 +22,11 @@ export class ManualClock implements Clock {
 
   after(delayMs: number, action: () => void): Timer {
     const timer = { at: this.#monotonic + Math.max(0, delayMs), action }
-    this.#timers.push(timer)
+    this.#timers.splice(this.#timers.findLastIndex(other => other.at > timer.at) + 1, 0, timer)
     return {
       cancel: () => {
-        this.#timers = this.#timers.filter(other => other !== timer)
+        const index = this.#timers.indexOf(timer)
+        if (index >= 0) this.#timers.splice(index, 1)
       },
     }
   }
@@ -44,9 +46,9 @@ export class ManualClock implements Clock {
     const end = this.#monotonic + ms
     for (;;) {
       await new Promise<void>(resolve => setImmediate(resolve))
-      const due = this.#timers.filter(timer => timer.at <= end).sort((a, b) => a.at - b.at)[0]
-      if (!due) break
-      this.#timers = this.#timers.filter(other => other !== due)
+      const due = this.#timers.at(-1)
+      if (!due || due.at > end) break
+      this.#timers.pop()
       this.#now += due.at - this.#monotonic
       this.#monotonic = due.at
       due.action()
