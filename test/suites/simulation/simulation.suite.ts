@@ -4,7 +4,19 @@ import { test } from 'node:test'
 import { testHistories } from '../../support/simulation/histories.ts'
 import { engineSimulator, simulate } from '../../support/simulation/simulate.ts'
 
-testHistories('every rule holds in new random histories', engineSimulator, { count: 150, exercises: ['effects'] })
+testHistories('every rule holds in new random histories', engineSimulator, {
+  count: 150,
+  exercises: [
+    'caughtUp',
+    'healthy',
+    'synced',
+    'promotes',
+    'failovers',
+    'deletedLinks',
+    'failedWithoutSource',
+    'failedByDivergence',
+  ],
+})
 
 test('a seed gives the same history every time', async () => {
   const [first, second] = [await simulate(11), await simulate(11)]

@@ -2,7 +2,7 @@
  * What may happen in one step of the simulation: at the source and to our node. Chosen at random, with what operators
  * ask for and what syncs follow.
  */
-import type { Action } from './action.ts'
+import { type Action, needing } from './action.ts'
 import { type SimulationFixture, soundNetwork } from './fixture.ts'
 import { sourceTopicNames } from './link-names.ts'
 import { operatorActions } from './operator-actions.ts'
@@ -34,7 +34,8 @@ const kinds = ['plain', 'plain', 'plain', 'idempotent', 'transactional', 'commit
 function appendSome(log: SourceLog, fixture: SimulationFixture): string {
   for (let count = 1 + fixture.below(5); count > 0; count--) {
     const gap = fixture.random() < 0.15 ? 1 + fixture.below(30) : 0
-    log.append({ count: 1 + fixture.below(6), gap, kind: fixture.pick(kinds) ?? 'plain', serial: fixture.batches++ })
+    const kind = fixture.pick(fixture.has('transactions') ? kinds : kinds.slice(0, 4)) ?? 'plain'
+    log.append({ count: 1 + fixture.below(6), gap, kind, serial: fixture.batches++ })
   }
   if (fixture.random() < 0.8) log.settleHighWatermark()
   return `end ${log.logEndOffset}, high watermark ${log.highWatermark}`
@@ -50,23 +51,30 @@ const sourceActions: readonly Action[] = [
     log.elect(fixture.below(10), fixture.clock.monotonicMs())
     return `epoch ${log.leaderEpoch}, high watermark ${log.highWatermark}`
   }),
-  onSomeLog('unclean election', 3, (log, fixture) => {
-    const reach = Math.max(0, log.logEndOffset - log.logStartOffset)
-    log.truncateTo(log.logEndOffset - fixture.below(Math.min(reach, 60) + 1))
-    if (fixture.random() < 0.6) appendSome(log, fixture)
-    return `epoch ${log.leaderEpoch} from ${log.logEndOffset}`
-  }),
-  onSomeLog('retention', 5, (log, fixture) => {
-    log.raiseLogStart(log.logStartOffset + fixture.below(log.highWatermark - log.logStartOffset + 1))
-    return `log start ${log.logStartOffset}`
-  }),
+  needing(
+    'uncleanElections',
+    onSomeLog('unclean election', 3, (log, fixture) => {
+      const reach = Math.max(0, log.logEndOffset - log.logStartOffset)
+      log.truncateTo(log.logEndOffset - fixture.below(Math.min(reach, 60) + 1))
+      if (fixture.random() < 0.6) appendSome(log, fixture)
+      return `epoch ${log.leaderEpoch} from ${log.logEndOffset}`
+    }),
+  ),
+  needing(
+    'retention',
+    onSomeLog('retention', 5, (log, fixture) => {
+      log.raiseLogStart(log.logStartOffset + fixture.below(log.highWatermark - log.logStartOffset + 1))
+      return `log start ${log.logStartOffset}`
+    }),
+  ),
   {
     name: 'topic deleted',
+    needs: 'deletedSourceTopics',
     weight: 1,
     act: fixture => {
       const name = fixture.pick(sourceTopicNames) ?? 'orders'
       if (fixture.random() < 0.7) return
-      fixture.modelOfTopic(name).topics.delete(name)
+      fixture.modelOfTopic(name).delete(name, fixture.clock.monotonicMs())
       fixture.note(`source topic ${name} deleted`)
     },
   },
@@ -93,6 +101,7 @@ const sourceActions: readonly Action[] = [
   },
   {
     name: 'outage',
+    needs: 'outages',
     weight: 5,
     act: fixture => {
       const model = fixture.pick(fixture.sources) ?? fixture.source
@@ -102,6 +111,7 @@ const sourceActions: readonly Action[] = [
   },
   {
     name: 'access',
+    needs: 'outages',
     weight: 2,
     act: fixture => {
       const name = fixture.pick(sourceTopicNames) ?? 'orders'
@@ -111,6 +121,7 @@ const sourceActions: readonly Action[] = [
   },
   {
     name: 'damage',
+    needs: 'outages',
     weight: 1,
     act: fixture => {
       if (fixture.random() < 0.3) fixture.source.damagedResponses = 1
@@ -121,6 +132,7 @@ const sourceActions: readonly Action[] = [
 const localActions: readonly Action[] = [
   {
     name: 'kill',
+    needs: 'crashes',
     weight: 5,
     act: fixture => {
       fixture.note('killed')
@@ -129,6 +141,7 @@ const localActions: readonly Action[] = [
   },
   {
     name: 'kill at an effect',
+    needs: 'crashes',
     weight: 3,
     act: fixture => {
       const plan = { at: fixture.below(12), side: fixture.random() < 0.5 ? 'before' : 'after' } as const
@@ -138,6 +151,7 @@ const localActions: readonly Action[] = [
   },
   {
     name: 'take over',
+    needs: 'crashes',
     weight: 2,
     act: fixture => {
       const zombieMs = fixture.below(1000)
@@ -147,6 +161,7 @@ const localActions: readonly Action[] = [
   },
   {
     name: 'stop',
+    needs: 'crashes',
     weight: 1,
     act: fixture => {
       fixture.note('stopped')
@@ -163,6 +178,7 @@ const localActions: readonly Action[] = [
   },
   {
     name: 'disk',
+    needs: 'diskFaults',
     weight: 5,
     act: fixture => {
       const isBad = fixture.random() < 0.5
@@ -174,6 +190,7 @@ const localActions: readonly Action[] = [
   },
   {
     name: 'network',
+    needs: 'networkFaults',
     weight: 5,
     act: fixture => {
       const isBad = fixture.random() < 0.5
@@ -195,7 +212,8 @@ export function actAtRandom(fixture: SimulationFixture, promises: Promises): voi
   if (fixture.random() < 0.4) chosen(fixture, syncActions).act(fixture, promises)
 }
 
-function chosen(fixture: SimulationFixture, from: readonly Action[]): Action {
+function chosen(fixture: SimulationFixture, all: readonly Action[]): Action {
+  const from = all.filter(({ needs }) => needs === undefined || fixture.has(needs))
   let at = fixture.random() * from.reduce((sum, { weight }) => sum + weight, 0)
   const found = from.find(({ weight }) => {
     at -= weight

@@ -11,12 +11,13 @@ import { decodeStateRecord } from '../../../src/link/state/records/record-codec.
 import { type BatchHeader, isControl } from '../../../src/protocol/batches/batch-header.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf } from './link-names.ts'
+import { comparison, historyText, isFounded, livenessProblems } from './liveness.ts'
 import { type LostRange, prefixProblem } from './prefix.ts'
 import type { Promises } from './promises.ts'
 import { publishedDifference } from './published.ts'
-import { SourceLog } from './source-log.ts'
 import type { SourceModel } from './source-model.ts'
-import { syncProblem } from './sync-checks.ts'
+import { statusProblems } from './status-checks.ts'
+import { syncProblems } from './sync-checks.ts'
 
 export class Violation extends Error {
   constructor(message: string) {
@@ -29,12 +30,9 @@ function demand(condition: boolean, message: () => string): void {
   if (!condition) throw new Violation(message())
 }
 
-/** What no healing ends: the source is another one, or lost what it had. */
-const lastingErrors: ReadonlySet<string> = new Set([
-  'SOURCE_TOPIC_ID_CHANGED',
-  'SOURCE_TOPIC_MAY_BE_DELETED',
-  'UNEXPECTED_TRUNCATION',
-])
+function demandNone(problems: Iterable<string>): void {
+  for (const problem of problems) throw new Violation(problem)
+}
 
 export class Checks {
   readonly #fixture: SimulationFixture
@@ -50,17 +48,14 @@ export class Checks {
   readonly #stopped = new Map<Uuid, readonly number[]>()
   /** Stop points once recorded, as text. */
   readonly #stopPoints = new Map<Uuid, string>()
+  readonly #checked = new WeakMap<FakePartition, string>()
 
   constructor(fixture: SimulationFixture, promises: Promises) {
     this.#fixture = fixture
     this.#promises = promises
   }
 
-  get mirrors(): MirrorRecord[] {
-    return [...this.#durable.mirrors()]
-  }
-
-  afterStep(): void {
+  async afterStep(): Promise<void> {
     const { stateRecords, cluster, witness } = this.#fixture
     for (; this.#read < stateRecords.length; this.#read++) {
       const record = stateRecords[this.#read]
@@ -74,48 +69,16 @@ export class Checks {
     for (const record of this.#durable.mirrors()) this.#checkMirror(record)
     for (const topic of cluster.topics.values()) this.#checkFence(topic)
     this.#checkPromises()
+    demandNone(await statusProblems(this.#fixture))
   }
 
   /** Everything works again and had time: mirrors that can go on are equal to their source. */
-  atEnd(): void {
-    this.afterStep()
+  async atEnd(): Promise<void> {
+    await this.afterStep()
     const difference = publishedDifference(this.#fixture.cluster.statusRecords, this.#durable)
     demand(difference === undefined, () => `what is published is not what the state says: ${difference}`)
-    const problem = syncProblem(this.#fixture, this.#durable)
-    demand(problem === undefined, () => problem ?? '')
-    for (const record of this.#durable.mirrors()) {
-      demand(record.state === 'STOPPED' || !record.stopping, () => `${record.mirrorTopic} is still being stopped`)
-      const refusal = this.#promises.cannotResume.get(record.mirrorTopic)
-      for (const { partition, error, reason } of record.state === 'FAILED' && refusal === undefined
-        ? record.failures
-        : []) {
-        const source = this.#sourceOf(record).everyTopic.get(record.sourceTopicId)?.partitions[partition]
-        // Retention can hide an unclean election: the mirror ends in the middle of a batch of the later history.
-        const isHidden = error === 'UNALIGNED_BATCH' && (source?.histories.length ?? 1) > 1
-        const isRight = lastingErrors.has(error) || isHidden
-        demand(isRight, () => `${record.mirrorTopic} stays FAILED: ${reason}\n  ${history(record)}`)
-      }
-      if (record.state !== 'ACTIVE') continue
-      const source = this.#sourceOf(record).topics.get(record.sourceTopic)
-      if (source?.topicId !== record.sourceTopicId) continue
-      demand(source.partitions.length === record.startOffsets.length, () => `${record.mirrorTopic} has not grown`)
-      for (const [partition, log] of this.#logsOf(record).entries()) {
-        const theirs = source.partitions[partition]
-        // Behind its last batch a source may have a hole that no fetch tells of.
-        const end = (theirs?.batches.at(-1)?.header.lastOffset ?? -1) + 1
-        const isEqual = log.logEndOffset >= end && log.logEndOffset <= (theirs?.highWatermark ?? -1)
-        demand(isEqual, () => {
-          const where = `${record.mirrorTopic}-${partition} ends at ${log.logEndOffset}, its source at ${end}`
-          return `${where}\n${comparison(log, theirs ?? new SourceLog())}\n  ${history(record)}`
-        })
-        // What is below was held against all histories; the end can only be that of the present one.
-        const [ours, present] = [log.batches.at(-1)?.header, theirs?.batches.at(-1)?.header]
-        const isSame =
-          ours?.crc === present?.crc ||
-          (present?.lastOffset ?? -1) < Math.max(log.logStartOffset, theirs?.logStartOffset ?? 0)
-        demand(isSame, () => `${record.mirrorTopic}-${partition} ends with another batch than its source`)
-      }
-    }
+    demandNone(livenessProblems(this.#fixture))
+    demandNone(syncProblems(this.#fixture, this.#durable))
   }
 
   #recordAborts({ history, topicId }: MirrorRecord): void {
@@ -140,6 +103,11 @@ export class Checks {
   }
 
   #recorded(record: MirrorRecord): void {
+    for (const failure of record.failures)
+      demand(
+        isFounded(this.#fixture, record, failure),
+        () => `${record.mirrorTopic} has failed without a cause: ${failure.error}, ${failure.reason}`,
+      )
     this.#recordAborts(record)
     for (const { event, reason } of record.history) {
       const found = event === 'out_of_range' ? /partition (\d+): .* offsets (\d+) to (\d+) /.exec(reason) : null
@@ -162,9 +130,13 @@ export class Checks {
 
   /** STOPPED became durable just now, or a moment ago. */
   #checkStop(record: MirrorRecord): void {
-    const logs = this.#logsOf(record)
+    const logs = this.#fixture.logsOf(record)
     const name = record.mirrorTopic
-    demand(this.#wasRequested(record), () => `${name} was stopped and nobody had asked for it\n  ${history(record)}`)
+    this.#fixture.count(record.history.at(-1)?.event === 'caughtUp' ? 'promotes' : 'failovers')
+    demand(
+      this.#wasRequested(record),
+      () => `${name} was stopped and nobody had asked for it\n  ${historyText(record)}`,
+    )
     for (const [partition, log] of logs.entries()) {
       const point = record.stopPoints[partition]
       demand(log.flushedOffset >= log.logEndOffset, () => `${name}-${partition} is STOPPED with unflushed data`)
@@ -195,16 +167,16 @@ export class Checks {
   }
 
   #checkMirror(record: MirrorRecord): void {
-    for (const [partition, log] of this.#logsOf(record).entries()) {
+    for (const [partition, log] of this.#fixture.logsOf(record).entries()) {
       const name = `${record.mirrorTopic}-${partition}`
       const source = this.#sourceOf(record).everyTopic.get(record.sourceTopicId)?.partitions[partition]
-      if (!source) continue
+      if (!source || !this.#hasChanged(log)) continue
       const problem = prefixProblem(
         this.#mirrored(record, partition, log),
         source.histories,
         this.#lostOf(record, partition),
       )
-      demand(problem === undefined, () => `${name}: ${problem}\n${comparison(log, source)}\n  ${history(record)}`)
+      demand(problem === undefined, () => `${name}: ${problem}\n${comparison(log, source)}\n  ${historyText(record)}`)
       const allowed = Math.max(source.highestLogStart, record.startOffsets[partition] ?? 0)
       demand(
         log.logStartOffset <= allowed,
@@ -213,11 +185,19 @@ export class Checks {
     }
     const ends = this.#stopped.get(record.topicId)
     if (!ends) return
-    const now = this.#logsOf(record).map(log => log.logEndOffset)
+    const now = this.#fixture.logsOf(record).map(log => log.logEndOffset)
     demand(
       now.every((end, partition) => end === ends[partition]),
       () => `${record.mirrorTopic} moved after it was STOPPED`,
     )
+  }
+
+  /** True at the first call after the log has changed. */
+  #hasChanged(log: FakePartition): boolean {
+    const state = `${log.logStartOffset} ${log.logEndOffset} ${log.batches.length} ${log.batches.at(-1)?.header.crc}`
+    const isNew = this.#checked.get(log) !== state
+    this.#checked.set(log, state)
+    return isNew
   }
 
   /** Every topic here was made to be a mirror. */
@@ -255,17 +235,13 @@ export class Checks {
       }[acknowledged]
       demand(
         record !== undefined && right.includes(record.state),
-        () => `${topic} was ${acknowledged} and is ${record?.state}\n  ${record && history(record)}`,
+        () => `${topic} was ${acknowledged} and is ${record?.state}\n  ${record && historyText(record)}`,
       )
     }
   }
 
   #sourceOf({ sourceClusterId }: MirrorRecord): SourceModel {
     return this.#fixture.modelOf(sourceClusterId)
-  }
-
-  #logsOf(record: MirrorRecord): FakePartition[] {
-    return this.#fixture.cluster.topics.get(record.topicId)?.logs.slice(0, record.startOffsets.length) ?? []
   }
 
   #lostOf(record: MirrorRecord, partition: number): readonly LostRange[] {
@@ -287,16 +263,3 @@ export class Checks {
     }
   }
 }
-
-/** Both logs in a line each, for reports. */
-function comparison(log: FakePartition, source: SourceLog): string {
-  const text = (batches: readonly { header: BatchHeader }[]) =>
-    batches.map(({ header }) => `${header.baseOffset}-${header.lastOffset}@${header.leaderEpoch}`).join(' ')
-  const histories = source.histories
-    .map(found => `  source (from ${found.deletedBelow}) ${text(found.batches)}`)
-    .join('\n')
-  return `  mirror from ${log.logStartOffset} to ${log.logEndOffset}: ${text(log.batches)}\n${histories}`
-}
-
-const history = (record: MirrorRecord): string =>
-  record.history.map(({ event, reason }) => `${event}: ${reason}`).join('\n  ')

@@ -5,14 +5,17 @@ import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { silentLogger } from '../../../src/core/logger.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { Engine } from '../../../src/link/engine.ts'
+import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { StateRecord } from '../../../src/link/ports/index.ts'
+import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
+import { drawFeatures, type Feature } from './features.ts'
 import { linkOf } from './link-names.ts'
 import { SimulatedCluster } from './simulated-cluster.ts'
 import type { NetworkFaults } from './simulated-fetch.ts'
 import { type LocalFaults, SimulatedProcess, soundDisk } from './simulated-process.ts'
 import { simulatedSources } from './simulated-source.ts'
 import { simulatedStateLog } from './simulated-state-log.ts'
-import { SourceModel } from './source-model.ts'
+import { SourceModel, type SourceTopicModel } from './source-model.ts'
 import { Witness } from './witness.ts'
 
 export const soundNetwork: NetworkFaults = { lostResponseRate: 0, latencyMsMax: 5 }
@@ -20,6 +23,7 @@ export const soundNetwork: NetworkFaults = { lostResponseRate: 0, latencyMsMax: 
 export class SimulationFixture {
   readonly seed: number
   readonly random: Random
+  readonly features: ReadonlySet<Feature>
   readonly clock = new ManualClock()
   /** What link `west` and link `east` mirror. */
   readonly source = new SourceModel('source-cluster')
@@ -35,7 +39,10 @@ export class SimulationFixture {
   isStopping = false
   /** How many processes there were. */
   incarnations = 0
-  effects = 0
+  /** How often things happened, which shows that the rules were exercised. */
+  readonly counts: Record<string, number> = {}
+  /** The requests that have no response yet. */
+  readonly #requests = new Set<{ readonly text: string; readonly process: SimulatedProcess }>()
   /** Batches appended at the source so far. */
   batches = 0
   /** What was done, for reports. */
@@ -44,6 +51,7 @@ export class SimulationFixture {
   constructor(seed: number) {
     this.seed = seed
     this.random = seededRandom(seed)
+    this.features = drawFeatures(this.random)
     this.witness = new Witness(this.clock, this.sources)
     this.cluster = new SimulatedCluster(this.witness)
     this.process = this.#newProcess()
@@ -60,7 +68,6 @@ export class SimulationFixture {
   kill(): void {
     this.isStopping = false
     this.process.kill()
-    this.effects += this.process.effects.length
     for (const topic of this.cluster.topics.values())
       for (const log of topic.logs) {
         const unflushed = log.batches.filter(batch => batch.header.lastOffset >= log.flushedOffset)
@@ -77,7 +84,6 @@ export class SimulationFixture {
     deposed.depose()
     this.witness.zombieUntilMs = Math.max(this.witness.zombieUntilMs, this.clock.monotonicMs() + zombieMs)
     this.clock.after(zombieMs, () => deposed.kill())
-    this.effects += deposed.effects.length
     this.#restartClean()
   }
 
@@ -95,6 +101,16 @@ export class SimulationFixture {
     return clusterId === this.east.clusterId ? this.east : this.source
   }
 
+  /** The topic that a mirror is bound to. Undefined once it is deleted. */
+  sourceOf({ sourceClusterId, sourceTopic, sourceTopicId }: MirrorRecord): SourceTopicModel | undefined {
+    const topic = this.modelOf(sourceClusterId).topics.get(sourceTopic)
+    return topic?.topicId === sourceTopicId ? topic : undefined
+  }
+
+  logsOf(record: MirrorRecord): FakePartition[] {
+    return this.cluster.topics.get(record.topicId)?.logs.slice(0, record.startOffsets.length) ?? []
+  }
+
   /** The source of a topic's mirror. */
   modelOfTopic(topic: string): SourceModel {
     return linkOf(topic) === 'east' ? this.east : this.source
@@ -106,6 +122,37 @@ export class SimulationFixture {
     if (isSlow) this.witness.slowUntilMs = Number.POSITIVE_INFINITY
     else if (this.witness.slowUntilMs === Number.POSITIVE_INFINITY)
       this.witness.slowUntilMs = this.clock.monotonicMs() + 15_000
+  }
+
+  has(feature: Feature): boolean {
+    return this.features.has(feature)
+  }
+
+  count(name: string): void {
+    this.counts[name] = (this.counts[name] ?? 0) + 1
+  }
+
+  /**
+   * Follows an operator's request, which the history does not wait for. `onAccepted` is skipped if another process has
+   * taken over meanwhile. Resolves after any response.
+   */
+  async request<T>(text: string, response: Promise<T>, onAccepted: (result: T) => void = () => {}): Promise<void> {
+    const request = { text, process: this.process }
+    this.note(`${text}: requested`)
+    this.#requests.add(request)
+    await response.then(
+      result => {
+        this.note(`${text}: accepted`)
+        if (request.process === this.process) onAccepted(result)
+      },
+      error => this.note(`${text}: ${error}`),
+    )
+    this.#requests.delete(request)
+  }
+
+  /** The requests that a running process has yet to respond to. */
+  get openRequests(): string[] {
+    return [...this.#requests].flatMap(({ text, process }) => (process.killed ? [] : text))
   }
 
   note(text: string): void {

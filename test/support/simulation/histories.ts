@@ -30,6 +30,8 @@ const seedsFrom = (first: number, count: number): number[] => Array.from({ lengt
 
 async function runSeeds({ script, run }: Simulator, seeds: readonly number[], onFailure: (text: string) => void) {
   const totals: Record<string, number> = {}
+  // Most errors are simulated, and their stack traces are never read.
+  if (seeds.length > 1) Error.stackTraceLimit = 0
   for (const seed of seeds)
     try {
       for (const [name, count] of Object.entries(await run(seed))) totals[name] = (totals[name] ?? 0) + count

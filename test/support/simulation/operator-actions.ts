@@ -1,7 +1,7 @@
 /** What operators ask our node for in the simulation: links, mirrors, verbs, properties. Answers are not waited for. */
 import type { MirrorAction } from '../../../src/core/mirror-actions.ts'
 import { linkRequest, mirrorRequest } from '../../../src/link/fakes/engine-fixture.ts'
-import type { Action } from './action.ts'
+import { type Action, needing } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { type LinkName, linkOf, sourceTopicNames, topicNames } from './link-names.ts'
 import type { Acknowledged, Promises } from './promises.ts'
@@ -28,22 +28,13 @@ function action(name: MirrorAction, weight: number, acknowledged: Acknowledged):
       const topics: string[] = isTogether ? sourceTopicNames.filter(topic => linkOf(topic) === link) : [first]
       const requested = new Map(topics.map(topic => [topic, promises.recordRequest(topic, name, fixture.process)]))
       for (const topic of topics) remember(name, topic, { fixture, promises })
-      fixture.note(`${name} ${topics} asked for`)
-      const { process } = fixture
       const request = { selection: { names: topics }, validateOnly: false, together: isTogether }
-      // Not awaited: other things happen meanwhile.
-      void fixture.engine
-        .alterMirrors(link, name, request)
-        .then(
-          rows => {
-            if (process !== fixture.process) return
-            for (const { mirrorTopicName: topic, errorCode, errorMessage } of rows) {
-              fixture.note(`${name} ${topic}: ${errorMessage ?? 'done'}`)
-              if (errorCode === null) promises.onResponse(topic, requested.get(topic) ?? 0, acknowledged)
-            }
-          },
-          error => fixture.note(`${name} ${topics}: ${error}`),
-        )
+      void fixture
+        .request(`${name} ${topics}`, fixture.engine.alterMirrors(link, name, request), rows => {
+          for (const { mirrorTopicName: topic, errorCode, errorMessage } of rows)
+            if (errorCode === null) promises.onResponse(topic, requested.get(topic) ?? 0, acknowledged)
+            else fixture.note(`${name} ${topic}: ${errorMessage}`)
+        })
         .finally(() => {
           for (const [topic, count] of requested) promises.settled(topic, count)
         })
@@ -65,27 +56,19 @@ const createMirror: Action = {
     const topic = fixture.pick(topicNames) ?? 'orders'
     if (fixture.cluster.topicNamed(topic)) return
     const requested = promises.recordRequest(topic, 'create', fixture.process)
-    const { process } = fixture
-    void fixture.engine
-      .createMirror(linkOf(topic), mirrorRequest(topic))
-      .then(
-        () => {
-          if (process !== fixture.process) return
-          fixture.note(`mirror ${topic} created`)
-          promises.onResponse(topic, requested, 'created')
-        },
-        error => fixture.note(`mirror ${topic} not created: ${error}`),
-      )
+    const created = fixture.engine.createMirror(linkOf(topic), mirrorRequest(topic))
+    void fixture
+      .request(`create ${topic}`, created, () => promises.onResponse(topic, requested, 'created'))
       .finally(() => promises.settled(topic, requested))
   },
 }
 
 export const operatorActions: readonly Action[] = [
   createMirror,
-  action('pause', 2, 'paused'),
+  needing('pauses', action('pause', 2, 'paused')),
   action('resume', 5, 'resumed'),
-  action('failover', 0.5, 'stopped'),
-  action('promote', 1, 'promoted'),
+  needing('stops', action('failover', 0.7, 'stopped')),
+  needing('stops', action('promote', 1.5, 'promoted')),
   {
     name: 'delete mirror',
     weight: 1,
@@ -102,18 +85,12 @@ export const operatorActions: readonly Action[] = [
     act: (fixture, promises) => {
       const [name, values] = fixture.pick(altered) ?? altered[0]
       const value = fixture.pick(values) ?? values[0]
+      if (value === 'true' && !fixture.has('pauses')) return
       promises.configs.delete(name)
-      const { process } = fixture
-      const change = { name, operation: 'SET', value } as const
       const requested = ++promises.alterations
-      void fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false }).then(
-        () => {
-          if (process !== fixture.process) return
-          fixture.note(`${name}=${value}`)
-          if (requested === promises.alterations) promises.configs.set(name, value)
-        },
-        error => fixture.note(`${name}=${value}: ${error}`),
-      )
+      void alterWest(fixture, name, value, () => {
+        if (requested === promises.alterations) promises.configs.set(name, value)
+      })
     },
   },
   {
@@ -127,24 +104,22 @@ export const operatorActions: readonly Action[] = [
   },
 ]
 
+export function alterWest(fixture: SimulationFixture, name: string, value: string, onAccepted?: () => void) {
+  const response = fixture.engine.alterLinkConfigs('west', [{ name, operation: 'SET', value }], { validateOnly: false })
+  return fixture.request(`${name}=${value}`, response, onAccepted)
+}
+
 /** By force: everything that it mirrors is failed over first. */
 function deleteEast(fixture: SimulationFixture, promises: Promises): void {
-  const { process } = fixture
   const change = Symbol('deletion')
   promises.linkChange = change
   promises.links.delete('east')
   for (const topic of sourceTopicNames) if (linkOf(topic) === 'east') promises.recordRequest(topic, 'delete')
-  fixture.note('deletion of link east asked for')
-  void fixture.engine
-    .deleteLink('east', { force: true, validateOnly: false })
-    .then(
-      () => {
-        if (process !== fixture.process) return
-        promises.links.set('east', 'deleted')
-        fixture.note('link east deleted')
-      },
-      error => fixture.note(`link east not deleted: ${error}`),
-    )
+  void fixture
+    .request('delete link east', fixture.engine.deleteLink('east', { force: true, validateOnly: false }), () => {
+      promises.links.set('east', 'deleted')
+      fixture.count('deletedLinks')
+    })
     .finally(() => {
       if (promises.linkChange === change) promises.linkChange = undefined
     })
@@ -190,21 +165,15 @@ function requestLink(fixture: SimulationFixture, promises: Promises, name: LinkN
     configs['auto.create.mirror.topics.filters'] = filters.topics
     configs['auto.create.mirror.topics.interval.ms'] = '5000'
   }
-  const { process } = fixture
   const change = Symbol('creation')
   promises.linkChange = change
   promises.links.delete(name)
-  void fixture.engine
-    .createLink(linkRequest(name, configs), { validateOnly: false, validateLink: true })
-    .then(
-      () => {
-        if (process !== fixture.process) return
-        fixture.note(`link ${name} created`)
-        promises.links.set(name, 'created')
-        if (name === 'west') for (const [key, value] of Object.entries(configs)) promises.configs.set(key, value)
-      },
-      error => fixture.note(`link ${name} not created: ${error}`),
-    )
+  const created = fixture.engine.createLink(linkRequest(name, configs), { validateOnly: false, validateLink: true })
+  void fixture
+    .request(`create link ${name}`, created, () => {
+      promises.links.set(name, 'created')
+      if (name === 'west') for (const [key, value] of Object.entries(configs)) promises.configs.set(key, value)
+    })
     .finally(() => {
       if (promises.linkChange === change) promises.linkChange = undefined
     })

@@ -22,8 +22,6 @@ export class Promises {
   readonly links = new Map<LinkName, 'created' | 'deleted'>()
   /** A creation or deletion of a link that is not answered: there is one at a time. */
   linkChange: symbol | undefined
-  /** Mirrors whose source is not the one that they are copies of, with what a resume was told. */
-  readonly cannotResume = new Map<string, string>()
   /** Alterations of the link so far: only the last one's outcome is certain. */
   alterations = 0
   /** Verbs so far, by mirror: an answer counts only while no other verb was asked for after it. */

@@ -7,25 +7,21 @@ import { Checks } from './checks.ts'
 import { SimulationFixture, soundNetwork } from './fixture.ts'
 import type { Simulator } from './histories.ts'
 import { linkOf, sourceTopicNames } from './link-names.ts'
-import { createLinks, createMirrors } from './operator-actions.ts'
+import { unitOf } from './liveness.ts'
+import { alterWest, createLinks, createMirrors } from './operator-actions.ts'
 import { Promises } from './promises.ts'
 import { soundDisk } from './simulated-process.ts'
+import { adoptGroup } from './sync-actions.ts'
 
 /** Random steps of one run; between two of them up to 2.5 s pass. */
-const stepsPerRun = 300
+const stepsPerRun = 200
 
 /** Last steps in the message of a failure; the environment variable STEPS asks for more. */
 const stepsShown = Number(process.env['STEPS'] ?? 40)
 
 export interface SimulationReport {
-  readonly seed: number
-  /** How often our node was started. */
-  readonly incarnations: number
-  /** Effects on disks and state of our node. */
-  readonly effects: number
-  readonly simulatedMs: number
-  readonly stateRecords: number
-  readonly incidents: string
+  /** How often things happened. */
+  readonly counts: Readonly<Record<string, number>>
   /** Everything that was done and answered, in order. */
   readonly trace: readonly string[]
 }
@@ -35,7 +31,7 @@ export class SimulationFailure extends Error {
   constructor(fixture: SimulationFixture, cause: unknown) {
     const text = cause instanceof Error ? cause.message : String(cause)
     const steps = fixture.trace.slice(-stepsShown).join('\n  ')
-    super(`seed ${fixture.seed}: ${text}\n  ${steps}`, { cause })
+    super(`seed ${fixture.seed} (${[...fixture.features].join(', ')}): ${text}\n  ${steps}`, { cause })
     this.name = 'SimulationFailure'
   }
 }
@@ -49,25 +45,10 @@ export async function simulate(seed: number): Promise<SimulationReport> {
   } catch (error) {
     throw new SimulationFailure(fixture, error)
   }
-  const events = checks.mirrors.flatMap(mirror => mirror.history.map(({ event }) => event))
-  return {
-    seed,
-    incarnations: fixture.incarnations,
-    effects: fixture.effects + fixture.process.effects.length,
-    simulatedMs: fixture.clock.monotonicMs(),
-    stateRecords: fixture.stateRecords.length,
-    incidents: [...new Set(events)].sort().join(' '),
-    trace: fixture.trace,
-  }
+  return { counts: { ...fixture.counts, incarnations: fixture.incarnations }, trace: fixture.trace }
 }
 
-export const engineSimulator: Simulator = {
-  script: 'simulate',
-  run: async seed => {
-    const { incarnations, effects, simulatedMs } = await simulate(seed)
-    return { incarnations, effects, minutes: Math.round(simulatedMs / 60_000) }
-  },
-}
+export const engineSimulator: Simulator = { script: 'simulate', run: async seed => (await simulate(seed)).counts }
 
 async function run(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
   for (const name of sourceTopicNames)
@@ -83,10 +64,10 @@ async function run(fixture: SimulationFixture, promises: Promises, checks: Check
     await fixture.clock.advance(Math.round(fixture.random() ** 3 * 2500))
     for (const source of fixture.sources) source.settleElections(fixture.clock.monotonicMs())
     sample(fixture)
-    checks.afterStep()
+    await checks.afterStep()
   }
   await heal(fixture, promises, checks)
-  checks.atEnd()
+  await checks.atEnd()
   for (const source of fixture.sources) source.wake()
   await stopped(fixture)
 }
@@ -117,24 +98,34 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
   }
   sample(fixture)
   for (const group of fixture.cluster.groups.values()) group.hasMembers = false
-  await fixture.clock.advance(15_000)
-  checks.afterStep()
   promises.configs.clear()
   promises.mirrors.clear()
-  const change = { name: 'cluster.link.paused', operation: 'SET', value: 'false' } as const
-  const altered = fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
-  await fixture.clock.advance(100)
-  await altered
+  await fixture.clock.advance(15_000)
+  await checks.afterStep()
+  void alterWest(fixture, 'cluster.link.paused', 'false')
+  // A mirror whose source topic is gone fails only after the retry timeout.
   for (let round = 0; round < 2; round++) {
+    await fixture.clock.advance(100)
     const request = { selection: { pattern: '.*' }, validateOnly: false }
-    const links = fixture.engine.listLinks().map(({ name }) => name)
-    const resumed = Promise.all(links.map(name => fixture.engine.alterMirrors(name, 'resume', request)))
-    await fixture.clock.advance(30_000)
-    for (const { mirrorTopicName, errorMessage } of (await resumed).flat())
-      if (errorMessage?.includes('cannot be resumed')) promises.cannotResume.set(mirrorTopicName, errorMessage)
-    checks.afterStep()
+    for (const { name } of fixture.witness.durable.links())
+      void fixture.request(`resume ${name}`, fixture.engine.alterMirrors(name, 'resume', request))
+    await fixture.clock.advance(1000)
+    promoteUnits(fixture, promises)
+    await fixture.clock.advance(24_000)
+    await checks.afterStep()
   }
   await adoptRewoundGroups(fixture)
+}
+
+/** A promote that has failed resumes as ACTIVE, and the others of its unit wait until it is requested again. */
+function promoteUnits(fixture: SimulationFixture, promises: Promises): void {
+  const pending = fixture.witness.durable.mirrors().filter(({ state }) => state === 'PENDING_STOPPED')
+  for (const { mirrorTopic, topicId, state } of new Set(pending.flatMap(record => unitOf(fixture, record)))) {
+    if (state !== 'ACTIVE') continue
+    promises.promoting.add(topicId)
+    const request = { selection: { names: [mirrorTopic] }, validateOnly: false }
+    void fixture.request(`promote ${mirrorTopic}`, fixture.engine.alterMirrors(linkOf(mirrorTopic), 'promote', request))
+  }
 }
 
 /**
@@ -148,14 +139,8 @@ async function adoptRewoundGroups(fixture: SimulationFixture): Promise<void> {
       return [...groups].map(group => ({ link, group }))
     })
     if (adoptions.length === 0) return
-    for (const { link, group } of adoptions) {
-      fixture.note(`${group} is adopted for a promote`)
-      const done = fixture.cluster.adopt(group, topic => linkOf(topic) === link)
-      const adopted = fixture.engine.adoptGroup(link, group).then(() => done(true))
-      await fixture.clock.advance(1000)
-      await adopted
-    }
-    await fixture.clock.advance(30_000)
+    for (const { link, group } of adoptions) void adoptGroup(fixture, link, group)
+    await fixture.clock.advance(10_000)
   }
 }
 

@@ -74,8 +74,10 @@ export class SimulatedFetch {
     const topic = this.#model.topics.get(name)
     if (this.#model.outage) return await this.#unreachable('nobody answers')
     if (!topic) return await this.#reportError({ kind: 'topic-missing', message: `no topic ${name}` })
-    if (this.#model.forbidden.has(name))
+    if (this.#model.forbidden.has(name)) {
+      topic.wasDenied = true
       return await this.#reportError({ kind: 'authorization', message: 'not allowed' })
+    }
     if (sink.topicId !== topic.topicId)
       return await this.#reportError({
         kind: 'topic-id-changed',
@@ -139,6 +141,7 @@ export class SimulatedFetch {
     if (records.length > 0 && random() < 0.2) records = records.subarray(0, records.length - Math.floor(random() * 80))
     if (records.length > 61 && this.#model.damagedResponses > 0) {
       this.#model.damagedResponses--
+      log.wasDamaged = true
       records = Buffer.from(records)
       const at = 61 + Math.floor(random() * (Math.min(records.readInt32BE(8) + 12, records.length) - 61))
       records[at] = (records[at] ?? 0) ^ 0xff

@@ -26,6 +26,7 @@ export const soundDisk: LocalFaults = { failureRate: 0, lostResponseRate: 0, lat
 export class SimulatedProcess extends CrashingProcess {
   readonly clock: Clock
   readonly random: Random
+  readonly startedMs: number
   readonly #faults: LocalFaults
   #deposed = false
 
@@ -33,6 +34,7 @@ export class SimulatedProcess extends CrashingProcess {
     super()
     this.clock = clockOf(options.clock, this)
     this.random = options.random
+    this.startedMs = options.clock.monotonicMs()
     this.#faults = options.faults
   }
 

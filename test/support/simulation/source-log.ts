@@ -28,6 +28,14 @@ export interface NewBatch {
   readonly serial: number
 }
 
+export interface Sample {
+  readonly fromMs: number
+  readonly highWatermark: number
+  readonly lastStable: number
+  /** The end of those readable batches that later unclean elections have kept. */
+  keptEnd: number
+}
+
 const transactionalProducer = 700n
 /** How long a new leader may lag behind in what it knows to be committed. */
 const electionMs = 3000
@@ -38,6 +46,10 @@ export class SourceLog {
   /** What consumers may read; behind the log end for a while after appends and elections. */
   highWatermark = 0
   leaderEpoch = 0
+  /** A fetch response was damaged on its way. */
+  wasDamaged = false
+  /** The lowest offset at which an unclean election has truncated the log. */
+  truncatedAt = Number.POSITIVE_INFINITY
   /** High watermark before the last election, and when that was. */
   #committed = 0
   #electedMs = 0
@@ -46,7 +58,7 @@ export class SourceLog {
   /** Since the creation; the last one is the present. */
   readonly histories: History[] = [{ batches: [], deletedBelow: 0 }]
   /** What could be read from when on; the last one holds now. */
-  readonly samples: { readonly fromMs: number; readonly highWatermark: number; readonly lastStable: number }[] = []
+  readonly samples: Sample[] = [{ fromMs: 0, highWatermark: 0, lastStable: 0, keptEnd: 0 }]
 
   get batches(): readonly SourceBatch[] {
     return this.histories.at(-1)?.batches ?? []
@@ -55,6 +67,11 @@ export class SourceLog {
   /** The largest log start that there ever was. */
   get highestLogStart(): number {
     return Math.max(...this.histories.map(({ deletedBelow }) => deletedBelow))
+  }
+
+  /** True if retention has removed batches. */
+  get hasRemoved(): boolean {
+    return this.highestLogStart > 0
   }
 
   /** Where the open transaction begins, or the high watermark. */
@@ -71,16 +88,19 @@ export class SourceLog {
   sample(nowMs: number): void {
     const { highWatermark, lastStableOffset: lastStable } = this
     const last = this.samples.at(-1)
-    if (last?.highWatermark === highWatermark && last.lastStable === lastStable) return
-    this.samples.push({ fromMs: nowMs, highWatermark, lastStable })
+    if (last?.highWatermark === highWatermark && last.keptEnd === highWatermark && last.lastStable === lastStable)
+      return
+    this.samples.push({ fromMs: nowMs, highWatermark, lastStable, keptEnd: highWatermark })
   }
 
-  /** Was there a moment since `sinceMs` at which `offset` was everything, and no transaction open? */
-  endedAt(offset: number, sinceMs: number): boolean {
-    return this.samples.some(({ highWatermark, lastStable }, index) => {
-      const untilMs = this.samples[index + 1]?.fromMs ?? Number.POSITIVE_INFINITY
-      return untilMs >= sinceMs && highWatermark === offset && lastStable === offset
-    })
+  /** What could be read at the moments since `sinceMs`. */
+  samplesSince(sinceMs: number): readonly Sample[] {
+    return this.samples.slice(
+      Math.max(
+        0,
+        this.samples.findLastIndex(({ fromMs }) => fromMs < sinceMs),
+      ),
+    )
   }
 
   append({ count, gap, kind, serial }: NewBatch): void {
@@ -115,8 +135,11 @@ export class SourceLog {
   /** An unclean election: what reaches beyond `offset` is gone, and another history begins. */
   truncateTo(offset: number): void {
     this.#committed = 0
+    this.truncatedAt = Math.min(this.truncatedAt, offset)
     const kept = this.batches.filter(batch => batch.header.lastOffset < offset)
-    this.logEndOffset = Math.max(offset, (kept.at(-1)?.header.lastOffset ?? -1) + 1)
+    const keptEnd = (kept.at(-1)?.header.lastOffset ?? -1) + 1
+    for (const sample of this.samples) sample.keptEnd = Math.min(sample.keptEnd, keptEnd)
+    this.logEndOffset = Math.max(offset, keptEnd)
     this.highWatermark = Math.min(this.highWatermark, this.logEndOffset)
     this.logStartOffset = Math.min(this.logStartOffset, this.logEndOffset)
     this.histories.push({ batches: [...kept], deletedBelow: this.logStartOffset })
@@ -136,9 +159,11 @@ export class SourceLog {
     if (first) this.#epochs = [{ ...first, startOffset: this.logStartOffset }, ...rest]
   }
 
-  /** Followers catch up soon after an election. */
-  settleAfterElection(nowMs: number): void {
-    if (nowMs - this.#electedMs >= electionMs) this.highWatermark = Math.max(this.highWatermark, this.#committed)
+  /** Followers catch up soon after an election. Returns true if that has raised the high watermark. */
+  settleAfterElection(nowMs: number): boolean {
+    if (nowMs - this.#electedMs < electionMs || this.highWatermark >= this.#committed) return false
+    this.highWatermark = this.#committed
+    return true
   }
 
   settleHighWatermark(): void {

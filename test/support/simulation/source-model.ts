@@ -4,6 +4,7 @@
  */
 import { randomUuid, type Uuid } from '../../../src/core/uuid.ts'
 import type { AclBinding, GroupOffset, SourceFailure } from '../../../src/link/ports/index.ts'
+import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { SourceLog } from './source-log.ts'
 
 export interface SourceTopicModel {
@@ -12,6 +13,9 @@ export interface SourceTopicModel {
   readonly partitions: SourceLog[]
   /** Overrides. */
   readonly configs: Map<string, string>
+  /** A fetch was refused for lack of a permission. */
+  wasDenied?: true
+  deletedMs?: number
 }
 
 export class SourceModel {
@@ -28,6 +32,7 @@ export class SourceModel {
   /** Committed offsets by group, then by topic/partition. */
   readonly groups = new Map<string, Map<string, GroupOffset>>()
   acls: readonly AclBinding[] = []
+  readonly #replacedMs = new Map<string, number>()
   readonly #waiting = new Set<() => void>()
 
   constructor(clusterId: string) {
@@ -41,13 +46,35 @@ export class SourceModel {
     this.everyTopic.set(topic.topicId, topic)
   }
 
+  delete(name: string, nowMs: number): void {
+    const topic = this.topics.get(name)
+    if (topic) topic.deletedMs = nowMs
+    this.topics.delete(name)
+  }
+
+  commit(group: string, offset: GroupOffset, nowMs: number): void {
+    const offsets = this.groups.get(group) ?? new Map<string, GroupOffset>()
+    const before = offsets.get(placeText(offset))
+    if (before) this.#replacedMs.set(`${group} ${placeText(before)} ${before.offset}`, nowMs)
+    this.groups.set(group, offsets.set(placeText(offset), offset))
+  }
+
+  /** True if this was the group's committed offset at some time since `sinceMs`. */
+  hadCommit(group: string, offset: Omit<GroupOffset, 'metadata'>, sinceMs: number): boolean {
+    if (this.groups.get(group)?.get(placeText(offset))?.offset === offset.offset) return true
+    return (
+      (this.#replacedMs.get(`${group} ${placeText(offset)} ${offset.offset}`) ?? Number.NEGATIVE_INFINITY) >= sinceMs
+    )
+  }
+
   /** One partition more; returns how many there are. */
   grow(name: string): number {
     return this.topics.get(name)?.partitions.push(new SourceLog()) ?? 0
   }
 
   settleElections(nowMs: number): void {
-    for (const topic of this.topics.values()) for (const log of topic.partitions) log.settleAfterElection(nowMs)
+    for (const topic of this.topics.values())
+      for (const log of topic.partitions) if (log.settleAfterElection(nowMs)) this.wake()
   }
 
   /** What can be read stays like this until the next step. */

@@ -48,9 +48,7 @@ const sourceActions: readonly Action[] = [
     weight: 12,
     act: fixture => {
       const { group, offset } = someOffset(fixture)
-      const model = fixture.modelOfTopic(offset.topic)
-      const offsets = model.groups.get(group) ?? new Map()
-      model.groups.set(group, offsets.set(`${offset.topic}/${offset.partition}`, offset))
+      fixture.modelOfTopic(offset.topic).commit(group, offset, fixture.clock.monotonicMs())
       fixture.note(`${group} commits ${offset.offset} in ${offset.topic}-${offset.partition} at the source`)
     },
   },
@@ -79,9 +77,17 @@ const sourceActions: readonly Action[] = [
   },
 ]
 
+export async function adoptGroup(fixture: SimulationFixture, link: string, group: string): Promise<void> {
+  const { process } = fixture
+  const responded = fixture.cluster.adopt(group, topic => linkOf(topic) === link)
+  await fixture.request(`adopt ${group}`, fixture.engine.adoptGroup(link, group), () => responded(true))
+  if (process === fixture.process) responded(false)
+}
+
 const localActions: readonly Action[] = [
   {
     name: 'commit here',
+    needs: 'localGroups',
     weight: 4,
     act: fixture => {
       const { group, offset } = someOffset(fixture)
@@ -93,6 +99,7 @@ const localActions: readonly Action[] = [
   },
   {
     name: 'members come and go',
+    needs: 'localGroups',
     weight: 4,
     act: fixture => {
       const name = fixture.pick(groups) ?? 'g-1'
@@ -108,19 +115,7 @@ const localActions: readonly Action[] = [
     act: fixture => {
       const group = fixture.pick(groups) ?? 'g-1'
       const link = linkOf(fixture.pick(sourceTopicNames) ?? 'orders')
-      const { process } = fixture
-      const responded = fixture.cluster.adopt(group, topic => linkOf(topic) === link)
-      fixture.note(`adoption of ${group} asked for`)
-      void fixture.engine.adoptGroup(link, group).then(
-        count => {
-          fixture.note(`${count} offsets of ${group} adopted`)
-          if (process === fixture.process) responded(true)
-        },
-        error => {
-          fixture.note(`${group} not adopted: ${error}`)
-          if (process === fixture.process) responded(false)
-        },
-      )
+      void adoptGroup(fixture, link, group)
     },
   },
   {

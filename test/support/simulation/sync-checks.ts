@@ -10,14 +10,8 @@ import type { SimulationFixture } from './fixture.ts'
 import { excludedTopic, linkOf } from './link-names.ts'
 import { excludedGroup } from './simulated-cluster.ts'
 import { sourceDefaults } from './simulated-source.ts'
-import { unitMembers } from './unit-members.ts'
 
-/** The first thing that is wrong; undefined = nothing is. */
-export function syncProblem(fixture: SimulationFixture, state: DesiredState): string | undefined {
-  return [...problems(fixture, state)][0]
-}
-
-function* problems(fixture: SimulationFixture, state: DesiredState): Generator<string> {
+export function* syncProblems(fixture: SimulationFixture, state: DesiredState): Generator<string> {
   if (fixture.cluster.topicNamed(excludedTopic)) yield `${excludedTopic} was mirrored, which a filter excludes`
   for (const creation of state.creations()) yield `the creation of ${creation.mirrorTopic} has not ended`
   for (const link of state.links()) {
@@ -26,7 +20,6 @@ function* problems(fixture: SimulationFixture, state: DesiredState): Generator<s
     yield* creationProblems(fixture, state, link)
   }
   for (const record of state.mirrors()) {
-    if (record.state === 'PENDING_STOPPED') yield* promoteProblems(state, record)
     if (record.state === 'ACTIVE') {
       yield* configProblems(fixture, state, record)
       yield* groupProblems(fixture, record)
@@ -75,23 +68,13 @@ function* creationProblems(fixture: SimulationFixture, state: DesiredState, { na
   }
 }
 
-/** A promote may only wait for another topic of its unit that cannot stop. */
-function* promoteProblems(state: DesiredState, { linkId, mirrorTopic, together }: MirrorRecord) {
-  const others = unitMembers(state.mirrorsOf(linkId), together).map(topic => state.mirror(linkId, topic)?.state)
-  const isBlocked = others.some(other => other !== undefined && other !== 'STOPPED' && other !== 'PENDING_STOPPED')
-  const waits = state
-    .mirrorsOf(linkId)
-    .some(other => other.state === 'PENDING_STOPPED' && other.mirrorTopic !== mirrorTopic)
-  if (!isBlocked && !waits) yield `${mirrorTopic} is still being promoted`
-}
-
 /** Equal in effect, with no override that changes nothing. */
 function* configProblems(fixture: SimulationFixture, state: DesiredState, record: MirrorRecord) {
-  const { linkId, mirrorTopic, topicId, sourceTopicId, sourceTopic } = record
-  const source = fixture.modelOf(record.sourceClusterId).topics.get(sourceTopic)
+  const { linkId, mirrorTopic, topicId } = record
+  const source = fixture.sourceOf(record)
   const here = fixture.cluster.topics.get(topicId)
   const link = state.link(linkId)
-  if (source?.topicId !== sourceTopicId || !here || !link) return
+  if (!source || !here || !link) return
   const owned = copiedTopicConfigs(new LinkConfigs(link.configs))
   for (const [key, initial] of sourceDefaults) {
     if (!owned.has(key)) continue

@@ -134,18 +134,20 @@ export class Witness {
   }
 
   /** Everything that the source had a moment ago is there, and no transaction was open. */
-  #checkPromote({ mirrorTopic, sourceTopicId, stopPoints }: MirrorRecord): void {
-    const nowMs = this.#clock.monotonicMs()
+  #checkPromote({ mirrorTopic, sourceTopicId, stopPoints, stopping }: MirrorRecord): void {
     const source = this.#sources.map(({ everyTopic }) => everyTopic.get(sourceTopicId)).find(topic => topic)
     // One that was created anew answers under the name of the other, whose end nobody can tell any more.
     const isThere = this.#sources.some(({ topics }) => topics.get(source?.name ?? '')?.topicId === sourceTopicId)
-    if (!source || !isThere) return
-    const sinceMs = nowMs - (nowMs < this.slowUntilMs ? decisionMs.bad : decisionMs.sound)
-    for (const { partition, stopOffset } of stopPoints)
+    if (!source || !isThere || !stopping) return
+    const decidedMs = this.nowMs - (this.#clock.nowMs() - stopping.sinceMs)
+    const sinceMs = decidedMs - (decidedMs < this.slowUntilMs ? decisionMs.bad : decisionMs.sound)
+    for (const { partition, stopOffset } of stopPoints) {
+      const samples = source.partitions[partition]?.samplesSince(sinceMs) ?? []
       this.demand(
-        source.partitions[partition]?.endedAt(stopOffset, sinceMs) ?? false,
+        samples.some(({ highWatermark, lastStable }) => highWatermark === stopOffset && lastStable === stopOffset),
         () => `${mirrorTopic}-${partition} is promoted at ${stopOffset}, which is not what its source had`,
       )
+    }
   }
 
   #checkRemoved(linkId: Uuid): void {

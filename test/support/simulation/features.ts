@@ -1,0 +1,29 @@
+/**
+ * What a history may contain. Each seed enables a subset (swarm testing), because faults that always occur together
+ * keep long procedures from completing, and hide each other.
+ */
+import type { Random } from '../../../src/core/random.ts'
+
+/** The share of the histories that have each feature. */
+const shares = {
+  crashes: 0.7,
+  diskFaults: 0.6,
+  networkFaults: 0.6,
+  /** The source is down, denies access or damages responses. */
+  outages: 0.6,
+  uncleanElections: 0.5,
+  retention: 0.6,
+  deletedSourceTopics: 0.5,
+  transactions: 0.7,
+  /** Clients of the destination commit offsets and join groups. */
+  localGroups: 0.5,
+  pauses: 0.7,
+  /** The operator promotes and fails over single mirrors. */
+  stops: 0.8,
+} as const
+
+export type Feature = keyof typeof shares
+
+export function drawFeatures(random: Random): ReadonlySet<Feature> {
+  return new Set((Object.keys(shares) as Feature[]).filter(feature => random() < shares[feature]))
+}
