@@ -15,6 +15,9 @@ testHistories('every rule holds in new random histories', engineSimulator, {
     'deletedLinks',
     'failedWithoutSource',
     'failedByDivergence',
+    'out_of_range',
+    'lost_marker',
+    'lost_tombstone',
   ],
 })
 

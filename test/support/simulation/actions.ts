@@ -33,7 +33,7 @@ const kinds = ['plain', 'plain', 'plain', 'idempotent', 'transactional', 'commit
 
 function appendSome(log: SourceLog, fixture: SimulationFixture): string {
   for (let count = 1 + fixture.below(5); count > 0; count--) {
-    const gap = fixture.random() < 0.15 ? 1 + fixture.below(30) : 0
+    const gap = !log.compaction && fixture.random() < 0.15 ? 1 + fixture.below(30) : 0
     const kind = fixture.pick(fixture.has('transactions') ? kinds : kinds.slice(0, 4)) ?? 'plain'
     log.append({ count: 1 + fixture.below(6), gap, kind, serial: fixture.batches++ })
   }
@@ -54,6 +54,8 @@ const sourceActions: readonly Action[] = [
   needing(
     'uncleanElections',
     onSomeLog('unclean election', 3, (log, fixture) => {
+      // A cleaner that has relied on the lost records is not modelled.
+      if (log.compaction) return 'skipped'
       const reach = Math.max(0, log.logEndOffset - log.logStartOffset)
       log.truncateTo(log.logEndOffset - fixture.below(Math.min(reach, 60) + 1))
       if (fixture.random() < 0.6) appendSome(log, fixture)
@@ -67,6 +69,16 @@ const sourceActions: readonly Action[] = [
       return `log start ${log.logStartOffset}`
     }),
   ),
+  {
+    name: 'cleaner',
+    needs: 'compaction',
+    weight: 20,
+    act: fixture => {
+      for (const model of fixture.sources)
+        for (const topic of model.topics.values()) for (const log of topic.partitions) log.clean()
+      fixture.note('the cleaners run')
+    },
+  },
   {
     name: 'topic deleted',
     needs: 'deletedSourceTopics',
@@ -83,9 +95,7 @@ const sourceActions: readonly Action[] = [
     weight: 3,
     act: fixture => {
       const name = sourceTopicNames.find(topic => !fixture.modelOfTopic(topic).topics.has(topic))
-      if (name === undefined) return
-      fixture.modelOfTopic(name).create(name, 1 + fixture.below(2))
-      fixture.note(`source topic ${name} created`)
+      if (name !== undefined) fixture.createSourceTopic(name)
     },
   },
   {

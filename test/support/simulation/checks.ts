@@ -15,6 +15,7 @@ import { comparison, historyText, isFounded, livenessProblems } from './liveness
 import { type LostRange, prefixProblem } from './prefix.ts'
 import type { Promises } from './promises.ts'
 import { publishedDifference } from './published.ts'
+import { convergenceProblems, type MirroredPartition, recordProblems, transactionProblems } from './reader-checks.ts'
 import type { SourceModel } from './source-model.ts'
 import { statusProblems } from './status-checks.ts'
 import { syncProblems } from './sync-checks.ts'
@@ -40,10 +41,8 @@ export class Checks {
   /** What is durable, by our own reading of the records. */
   readonly #durable = new DesiredState()
   #read = 0
-  /** Losses that histories have ever declared, by topic id and partition. */
-  readonly #lost = new Map<string, LostRange[]>()
-  /** Offsets from which a history has declared an ABORT marker of the mirror's own, by topic id and partition. */
-  readonly #abortsFrom = new Map<string, Set<number>>()
+  /** Every incident that a history has had, as `event: reason`, by topic id and partition. */
+  readonly #incidents = new Map<string, Set<string>>()
   /** Topics that may be written: their stop was recorded properly. Log ends at that time. */
   readonly #stopped = new Map<Uuid, readonly number[]>()
   /** Stop points once recorded, as text. */
@@ -79,26 +78,53 @@ export class Checks {
     demand(difference === undefined, () => `what is published is not what the state says: ${difference}`)
     demandNone(livenessProblems(this.#fixture))
     demandNone(syncProblems(this.#fixture, this.#durable))
+    for (const record of this.#durable.mirrors())
+      for (const partition of record.startOffsets.keys()) {
+        this.#checkReaders(record, partition, recordProblems)
+        const isPromoted = record.history.at(-1)?.event === 'caughtUp'
+        const isFollowing = record.state !== 'STOPPED' && record.failures.every(one => one.partition !== partition)
+        if (isPromoted || isFollowing) this.#checkReaders(record, partition, convergenceProblems)
+      }
   }
 
-  #recordAborts({ history, topicId }: MirrorRecord): void {
+  #noteIncidents({ history, topicId }: MirrorRecord): void {
     for (const { event, reason } of history) {
-      const found = event === 'lost_marker' ? /partition (\d+): .* to (\d+)$/.exec(reason) : null
-      const key = `${topicId}-${found?.[1]}`
-      if (found) this.#abortsFrom.set(key, (this.#abortsFrom.get(key) ?? new Set<number>()).add(Number(found[2]) + 1))
+      const [, partition] = /^partition (\d+): /.exec(reason) ?? []
+      if (partition === undefined) continue
+      const known = this.#incidents.get(`${topicId}-${partition}`) ?? new Set<string>()
+      if (!known.has(`${event}: ${reason}`) && event.includes('_')) this.#fixture.count(event)
+      this.#incidents.set(`${topicId}-${partition}`, known.add(`${event}: ${reason}`))
     }
+  }
+
+  /** The numbers that `pattern` captures in each incident of the partition that it matches. */
+  #declared({ topicId }: MirrorRecord, partition: number, pattern: RegExp): number[][] {
+    const incidents = [...(this.#incidents.get(`${topicId}-${partition}`) ?? [])]
+    return incidents.map(text => pattern.exec(text)?.slice(1).map(Number)).filter(found => found !== undefined)
+  }
+
+  #checkReaders(record: MirrorRecord, partition: number, check: (mirror: MirroredPartition) => Iterable<string>): void {
+    const log = this.#fixture.logsOf(record)[partition]
+    const source = this.#sourceOf(record).everyTopic.get(record.sourceTopicId)?.partitions[partition]
+    if (!log || !source) return
+    const incidents = this.#incidents.get(`${record.topicId}-${partition}`) ?? new Set()
+    const stopOffset = record.stopPoints[partition]?.stopOffset ?? Number.POSITIVE_INFINITY
+    for (const problem of check({ log, source, incidents, stopOffset }))
+      throw new Violation(
+        `${record.mirrorTopic}-${partition}: ${problem}\n${comparison(log, source)}\n  ${historyText(record)}`,
+      )
   }
 
   /** The batches of a mirror without the declared markers that its source never had. */
   #withoutRepairs(record: MirrorRecord, partition: number, log: FakePartition): FakePartition['batches'] {
-    const declared = [...(this.#abortsFrom.get(`${record.topicId}-${partition}`) ?? [])]
+    const declared = this.#declared(record, partition, /^lost_marker: .* to (\d+)$/).flat()
     const histories = this.#sourceOf(record).everyTopic.get(record.sourceTopicId)?.partitions[partition]?.histories
     const isOfSource = ({ crc, baseOffset }: BatchHeader) =>
       histories?.some(({ batches }) =>
         batches.some(({ header }) => header.crc === crc && header.baseOffset === baseOffset),
       )
     return log.batches.filter(
-      ({ header }) => !isControl(header) || declared.every(from => header.baseOffset < from) || isOfSource(header),
+      ({ header }) => !isControl(header) || declared.every(last => header.baseOffset <= last) || isOfSource(header),
     )
   }
 
@@ -108,16 +134,7 @@ export class Checks {
         isFounded(this.#fixture, record, failure),
         () => `${record.mirrorTopic} has failed without a cause: ${failure.error}, ${failure.reason}`,
       )
-    this.#recordAborts(record)
-    for (const { event, reason } of record.history) {
-      const found = event === 'out_of_range' ? /partition (\d+): .* offsets (\d+) to (\d+) /.exec(reason) : null
-      if (!found) continue
-      const key = `${record.topicId}-${found[1]}`
-      const known = this.#lost.get(key) ?? []
-      const range = { from: Number(found[2]), to: Number(found[3]) }
-      if (!known.some(other => other.from === range.from && other.to === range.to))
-        this.#lost.set(key, [...known, range])
-    }
+    this.#noteIncidents(record)
     const points = record.stopPoints
       .map(point => `${point.partition}:${point.stopOffset}:${point.lastSourceEpoch}`)
       .join()
@@ -171,11 +188,10 @@ export class Checks {
       const name = `${record.mirrorTopic}-${partition}`
       const source = this.#sourceOf(record).everyTopic.get(record.sourceTopicId)?.partitions[partition]
       if (!source || !this.#hasChanged(log)) continue
-      const problem = prefixProblem(
-        this.#mirrored(record, partition, log),
-        source.histories,
-        this.#lostOf(record, partition),
-      )
+      this.#checkReaders(record, partition, transactionProblems)
+      const problem = source.compaction
+        ? undefined
+        : prefixProblem(this.#mirrored(record, partition, log), source.histories, this.#lostOf(record, partition))
       demand(problem === undefined, () => `${name}: ${problem}\n${comparison(log, source)}\n  ${historyText(record)}`)
       const allowed = Math.max(source.highestLogStart, record.startOffsets[partition] ?? 0)
       demand(
@@ -245,7 +261,8 @@ export class Checks {
   }
 
   #lostOf(record: MirrorRecord, partition: number): readonly LostRange[] {
-    return this.#lost.get(`${record.topicId}-${partition}`) ?? []
+    const ranges = this.#declared(record, partition, /^out_of_range: .* offsets (\d+) to (\d+) /)
+    return ranges.map(([from = 0, to = 0]) => ({ from, to }))
   }
 
   /** Without the markers that a stop of ours appended. */

@@ -15,6 +15,8 @@ const shares = {
   retention: 0.6,
   deletedSourceTopics: 0.5,
   transactions: 0.7,
+  /** Most source topics are compacted, and their tombstones and markers expire within seconds. */
+  compaction: 0.35,
   /** Clients of the destination commit offsets and join groups. */
   localGroups: 0.5,
   pauses: 0.7,

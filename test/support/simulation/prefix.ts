@@ -2,7 +2,8 @@
  * Is what a mirror holds a prefix of a history of its source, holes kept and losses declared? Pure; the checks use it.
  */
 import type { BatchHeader } from '../../../src/protocol/batches/batch-header.ts'
-import type { History, SourceBatch } from './source-log.ts'
+import type { StoredBatch } from './consumer-view.ts'
+import type { History } from './source-log.ts'
 
 /** Offsets that the mirror's history says were deleted at the source before they came; inclusive. */
 export interface LostRange {
@@ -67,7 +68,7 @@ const isSame = (a: BatchHeader, b: BatchHeader): boolean =>
   a.baseOffset === b.baseOffset && a.crc === b.crc && a.lastOffset === b.lastOffset && a.leaderEpoch === b.leaderEpoch
 
 /** Index of the first batch that reaches `offset` or begins above it. */
-function firstAtOrAbove(history: readonly SourceBatch[], offset: number): number {
+function firstAtOrAbove(history: readonly StoredBatch[], offset: number): number {
   const index = history.findIndex(batch => batch.header.lastOffset >= offset)
   return index === -1 ? history.length : index
 }

@@ -51,8 +51,7 @@ export async function simulate(seed: number): Promise<SimulationReport> {
 export const engineSimulator: Simulator = { script: 'simulate', run: async seed => (await simulate(seed)).counts }
 
 async function run(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
-  for (const name of sourceTopicNames)
-    if (fixture.random() < 0.8) fixture.modelOfTopic(name).create(name, 1 + fixture.below(2))
+  for (const name of sourceTopicNames) if (fixture.random() < 0.8) fixture.createSourceTopic(name)
   fixture.kill()
   await fixture.clock.advance(1000)
   await createLinks(fixture, promises)
@@ -90,8 +89,9 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
     source.forbidden.clear()
     for (const topic of source.topics.values())
       for (const log of topic.partitions) {
-        // Ends the open transaction, and a hole at the end that no fetch would tell of.
-        log.append({ count: 1, gap: 0, kind: 'abort', serial: fixture.batches++ })
+        // These end both producers' transactions, and an offset gap at the end that no fetch would report.
+        for (const kind of ['abort', 'commit'] as const)
+          log.append({ count: 1, gap: 0, kind, serial: fixture.batches++ })
         log.settleHighWatermark()
       }
     source.wake()

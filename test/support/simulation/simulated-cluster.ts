@@ -51,6 +51,7 @@ export class SimulatedCluster extends FakeCluster {
   constructor(witness: Witness) {
     super()
     this.#witness = witness
+    this.defaultConfigs.set('delete.retention.ms', '86400000')
     // A link that looked before it was there, and says only now that it creates it, cannot know whose it is.
     witness.onOwned = acl => {
       const sinceMs = this.#foreignAcls.get(aclText(acl)) ?? Number.NEGATIVE_INFINITY

@@ -8,6 +8,7 @@ import {
   type SourceTopic,
   type SourceTopicConfig,
 } from '../../../src/link/ports/index.ts'
+import { openTransactionsOf } from './consumer-view.ts'
 import { type NetworkFaults, SimulatedFetch } from './simulated-fetch.ts'
 import type { SimulatedProcess } from './simulated-process.ts'
 import type { SourceLog } from './source-log.ts'
@@ -32,6 +33,7 @@ export const sourceDefaults: ReadonlyMap<string, string> = new Map([
   ['max.message.bytes', '2000000'],
   ['cleanup.policy', 'delete'],
   ['retention.ms', '604800000'],
+  ['delete.retention.ms', '86400000'],
 ])
 
 const configsOf = ({ configs }: SourceTopicModel): Map<string, SourceTopicConfig> =>
@@ -99,8 +101,17 @@ class SimulatedSourceCluster implements SourceCluster {
     )
   }
 
-  async openTransactions() {
-    return { transactions: [] }
+  async openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal) {
+    await this.#query(signal)
+    const transactions = partitions.flatMap(partition =>
+      openTransactionsOf(this.#log(topic, partition).batches).map(({ producerId, firstOffset: startOffset }) => ({
+        partition,
+        producerId,
+        startOffset,
+        transactionalId: undefined,
+      })),
+    )
+    return { transactions }
   }
 
   async transactionalWriters() {

@@ -2,19 +2,17 @@
  * One source partition of the simulation: its log, its leader epochs, and every history that it ever had. Driven by the
  * random actions.
  */
-import { type BatchHeader, isControl, readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
+import type { Clock } from '../../../src/core/clock.ts'
+import type { Random } from '../../../src/core/random.ts'
+import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
-
-/** A batch with what tells it from any other. */
-export interface SourceBatch {
-  readonly header: BatchHeader
-  readonly bytes: Buffer
-}
+import { openTransactionsOf, type StoredBatch } from './consumer-view.ts'
+import { cleaned } from './source-cleaner.ts'
 
 /** Everything between two unclean elections, what retention deleted included. */
 export interface History {
-  readonly batches: SourceBatch[]
+  readonly batches: StoredBatch[]
   /** The largest log start of that time. */
   deletedBelow: number
 }
@@ -36,7 +34,17 @@ export interface Sample {
   keptEnd: number
 }
 
+export interface Compaction {
+  readonly deleteRetentionMs: number
+  readonly clock: Clock
+  /** Draws keys and tombstones. */
+  readonly random: Random
+}
+
+/** The first of two. */
 const transactionalProducer = 700n
+/** Of a compacted partition. */
+const keys = 12
 /** How long a new leader may lag behind in what it knows to be committed. */
 const electionMs = 3000
 
@@ -59,8 +67,16 @@ export class SourceLog {
   readonly histories: History[] = [{ batches: [], deletedBelow: 0 }]
   /** What could be read from when on; the last one holds now. */
   readonly samples: Sample[] = [{ fromMs: 0, highWatermark: 0, lastStable: 0, keptEnd: 0 }]
+  readonly compaction: Compaction | undefined
+  #cleaned: StoredBatch[] | undefined
+  #stable = { highWatermark: 0, leaderEpoch: 0, offset: 0 }
 
-  get batches(): readonly SourceBatch[] {
+  constructor(compaction: Compaction | undefined) {
+    this.compaction = compaction
+  }
+
+  /** The present history, as it was written. */
+  get batches(): readonly StoredBatch[] {
     return this.histories.at(-1)?.batches ?? []
   }
 
@@ -69,20 +85,24 @@ export class SourceLog {
     return Math.max(...this.histories.map(({ deletedBelow }) => deletedBelow))
   }
 
-  /** True if retention has removed batches. */
-  get hasRemoved(): boolean {
-    return this.highestLogStart > 0
+  /** What the cleaner has left of the present history. */
+  get stored(): readonly StoredBatch[] {
+    return this.#cleaned ?? this.batches
   }
 
-  /** Where the open transaction begins, or the high watermark. */
+  /** True if retention or the cleaner has removed anything. */
+  get hasRemoved(): boolean {
+    return this.highestLogStart > 0 || this.#cleaned !== undefined
+  }
+
+  /** Where the first open transaction begins, or the high watermark. */
   get lastStableOffset(): number {
-    let first = this.highWatermark
-    for (const { header } of this.batches.toReversed()) {
-      if (header.producerId !== transactionalProducer || header.lastOffset >= this.highWatermark) continue
-      if (isControl(header)) break
-      first = header.baseOffset
+    const { highWatermark, leaderEpoch } = this
+    if (this.#stable.highWatermark !== highWatermark || this.#stable.leaderEpoch !== leaderEpoch) {
+      const [open] = openTransactionsOf(this.batches.filter(({ header }) => header.lastOffset < highWatermark))
+      this.#stable = { highWatermark, leaderEpoch, offset: open?.firstOffset ?? highWatermark }
     }
-    return first
+    return this.#stable.offset
   }
 
   sample(nowMs: number): void {
@@ -103,23 +123,45 @@ export class SourceLog {
     )
   }
 
+  /** A marker ends the oldest open transaction, if there is one. */
   append({ count, gap, kind, serial }: NewBatch): void {
+    const { compaction, leaderEpoch } = this
     const baseOffset = this.logEndOffset + gap
-    const bytes =
-      kind === 'abort' || kind === 'commit'
-        ? buildEndMarker({
-            type: kind,
-            producerId: transactionalProducer,
-            producerEpoch: 0,
-            coordinatorEpoch: 0,
-            offset: baseOffset,
-            timestamp: BigInt(serial),
-            leaderEpoch: this.leaderEpoch,
-          })
-        : dataBatch({ baseOffset, count, kind, serial, leaderEpoch: this.leaderEpoch })
-    const header = readBatchHeader(bytes, 0)
-    this.histories.at(-1)?.batches.push({ header, bytes })
-    this.logEndOffset = header.lastOffset + 1
+    // The serial number makes the markers of different histories differ.
+    const timestamp = BigInt(compaction?.clock.nowMs() ?? serial)
+    if (kind === 'abort' || kind === 'commit') {
+      const producerId = openTransactionsOf(this.batches)[0]?.producerId ?? transactionalProducer
+      const marker = { producerId, producerEpoch: 0, coordinatorEpoch: 0, timestamp, leaderEpoch }
+      this.#store(buildEndMarker({ ...marker, type: kind, offset: baseOffset }))
+      return
+    }
+    const transactional = kind === 'transactional'
+    const producerId = transactional ? transactionalProducer + BigInt(serial % 2) : BigInt(serial % 5)
+    const producer = kind === 'plain' ? {} : { producerId, producerEpoch: 0, baseSequence: 0, transactional }
+    const records = Array.from({ length: count }, (_, offsetDelta) => ({
+      offsetDelta,
+      timestamp,
+      key: compaction ? Buffer.from(`key-${Math.floor(compaction.random() * keys)}`) : null,
+      value: compaction && compaction.random() < 0.3 ? null : Buffer.from(`value ${serial}.${offsetDelta}`),
+    }))
+    this.#store(buildBatch({ baseOffset, leaderEpoch, ...producer, records }))
+  }
+
+  #store(bytes: Buffer): void {
+    const batch = { header: readBatchHeader(bytes, 0), bytes }
+    this.histories.at(-1)?.batches.push(batch)
+    this.#cleaned?.push(batch)
+    this.logEndOffset = batch.header.lastOffset + 1
+  }
+
+  /** One pass of the cleaner, which leaves out the active segment. Here that is the last batch. */
+  clean(): void {
+    const { compaction, lastStableOffset, logStartOffset } = this
+    const firstUncleanableOffset = this.batches.findLast(one => one.header.baseOffset <= lastStableOffset)?.header
+      .baseOffset
+    if (!compaction || firstUncleanableOffset === undefined) return
+    const retained = this.stored.filter(({ header }) => header.lastOffset >= logStartOffset)
+    this.#cleaned = cleaned(retained, { ...compaction, firstUncleanableOffset, nowMs: compaction.clock.nowMs() })
   }
 
   /** A clean election: nothing is lost, but the new leader may not know yet how far it may be read. */
@@ -187,36 +229,11 @@ export class SourceLog {
   /** At most `count` batches from `offset` on, below the high watermark. */
   read(offset: number, count: number): Buffer {
     const found: Buffer[] = []
-    for (const { header, bytes } of this.batches) {
+    for (const { header, bytes } of this.stored) {
       if (header.lastOffset < Math.max(offset, this.logStartOffset)) continue
       if (header.lastOffset >= this.highWatermark || found.length === count) break
       found.push(bytes)
     }
     return Buffer.concat(found)
   }
-}
-
-function dataBatch(batch: Omit<NewBatch, 'gap'> & { baseOffset: number; leaderEpoch: number }): Buffer {
-  const { baseOffset, count, kind, serial, leaderEpoch } = batch
-  const producer =
-    kind === 'plain'
-      ? {}
-      : {
-          producerId: kind === 'transactional' ? transactionalProducer : BigInt(serial % 5),
-          producerEpoch: 0,
-          baseSequence: 0,
-        }
-  const value = Buffer.from(`value ${serial}`)
-  return buildBatch({
-    baseOffset,
-    leaderEpoch,
-    ...producer,
-    transactional: kind === 'transactional',
-    records: Array.from({ length: count }, (_, offsetDelta) => ({
-      offsetDelta,
-      timestamp: BigInt(serial),
-      key: null,
-      value,
-    })),
-  })
 }

@@ -5,7 +5,7 @@
 import { randomUuid, type Uuid } from '../../../src/core/uuid.ts'
 import type { AclBinding, GroupOffset, SourceFailure } from '../../../src/link/ports/index.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
-import { SourceLog } from './source-log.ts'
+import { type Compaction, SourceLog } from './source-log.ts'
 
 export interface SourceTopicModel {
   readonly name: string
@@ -39,9 +39,12 @@ export class SourceModel {
     this.clusterId = clusterId
   }
 
-  create(name: string, partitions: number): void {
-    const logs = Array.from({ length: partitions }, () => new SourceLog())
-    const topic = { name, topicId: randomUuid(), partitions: logs, configs: new Map<string, string>() }
+  create(name: string, partitions: number, compaction?: Compaction): void {
+    const logs = Array.from({ length: partitions }, () => new SourceLog(compaction))
+    const configs = new Map<string, string>()
+    if (compaction)
+      configs.set('cleanup.policy', 'compact,delete').set('delete.retention.ms', `${compaction.deleteRetentionMs}`)
+    const topic = { name, topicId: randomUuid(), partitions: logs, configs }
     this.topics.set(name, topic)
     this.everyTopic.set(topic.topicId, topic)
   }
@@ -69,7 +72,8 @@ export class SourceModel {
 
   /** One partition more; returns how many there are. */
   grow(name: string): number {
-    return this.topics.get(name)?.partitions.push(new SourceLog()) ?? 0
+    const partitions = this.topics.get(name)?.partitions ?? []
+    return partitions.push(new SourceLog(partitions[0]?.compaction))
   }
 
   settleElections(nowMs: number): void {

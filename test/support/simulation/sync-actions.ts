@@ -69,7 +69,7 @@ const sourceActions: readonly Action[] = [
     act: fixture => {
       const topic = fixture.pick(fixture.sources.flatMap(({ topics }) => [...topics.values()]))
       const [key, values] = fixture.pick(configs) ?? configs[0]
-      if (!topic) return
+      if (!topic || (key === 'cleanup.policy' && topic.partitions[0]?.compaction)) return
       if (fixture.random() < 0.3) topic.configs.delete(key)
       else topic.configs.set(key, fixture.pick(values) ?? values[0])
       fixture.note(`${topic.name} at the source: ${key}=${topic.configs.get(key)}`)
