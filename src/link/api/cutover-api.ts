@@ -55,6 +55,8 @@ export interface CutoverRecord {
   readonly hadSteadyWriters: boolean
   /** Until then, a CreateAcls request that had no response may still take effect. Otherwise -1. */
   readonly lateAclsUntilMs: number
+  /** The topics of those requests, which may belong to the link's earlier cutovers. */
+  readonly lateTopics: readonly CutoverTopic[]
   readonly quietPeriodMs: number
   /** The operator chose no quiet period. */
   readonly mayShortenQuietPeriod: boolean
@@ -101,7 +103,7 @@ export interface UnblockResult {
   readonly blockedTopics: string[]
 }
 
-type Bookkeeping = 'blocks' | 'hadSteadyWriters' | 'lateAclsUntilMs' | 'mayShortenQuietPeriod'
+type Bookkeeping = 'blocks' | 'hadSteadyWriters' | 'lateAclsUntilMs' | 'lateTopics' | 'mayShortenQuietPeriod'
 
 export interface CutoverView extends Omit<CutoverRecord, 'topics' | Bookkeeping> {
   readonly writeBlock: WriteBlockState

@@ -17,7 +17,7 @@ import {
   requireRunning,
 } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
-import { blockedTopicsOf, isInProgress, withoutBlocks } from '../../state/records/cutover-record.ts'
+import { blockedTopicsOf, isInProgress, lateBlocksOf, withoutBlocks } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { cutoverQueue } from './cutover-link.ts'
 import { checkedBlocks, findBlocks, liftBlock, liftLateEntries } from './write-block.ts'
@@ -91,7 +91,7 @@ export class BlockKeeper {
     await operations.run(cutoverQueue(linkId), async () => {
       if (desired.link(linkId)?.cutover !== cutover) return
       const { source } = requireRunning(this.#context, linkId)
-      const lifted = withoutBlocks(cutover.topics, cutover.blocks)
+      const lifted = lateBlocksOf(cutover, clock.nowMs())
       await withDeadline(clock, CHECK_TIMEOUT_MS, signal => liftLateEntries({ source, signal }, lifted))
     })
   }
@@ -101,7 +101,7 @@ export class BlockKeeper {
     return await this.#context.operations.run(cutoverQueue(linkId), async () => {
       const link = this.#endedCutoverOf(name)
       const selected = this.#selected(link, request.topics)
-      const inDoubt = link.cutover && link.cutover.lateAclsUntilMs >= 0 ? link.cutover.topics : []
+      const inDoubt = link.cutover?.lateTopics ?? []
       const { source } = requireRunning(this.#context, linkId)
       const { own, foreign } = await this.#atSource(name, async signal => {
         const found = await findBlocks({ source, signal }, selected, inDoubt)

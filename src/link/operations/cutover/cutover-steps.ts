@@ -175,7 +175,8 @@ async function countStranded(link: CutoverLink): Promise<number> {
 }
 
 /** A topic that the operator promoted or failed over stays blocked. Otherwise both clusters would accept writes. */
-async function rollBack(link: DrivenLink, { topics, blocksWrites, blocks }: CutoverRecord): Promise<StepResult> {
+async function rollBack(link: DrivenLink, cutover: CutoverRecord): Promise<StepResult> {
+  const { topics, blocksWrites, blocks, lateTopics } = cutover
   if (!blocksWrites) return { state: 'ROLLED_BACK' }
   const stopped = new Set(link.mirrors.filter(hasBegunToStop).map(({ mirrorTopic }) => mirrorTopic))
   const staying = topics.filter(({ mirrorTopic, createsDeny }) => stopped.has(mirrorTopic) || !createsDeny)
@@ -190,7 +191,10 @@ async function rollBack(link: DrivenLink, { topics, blocksWrites, blocks }: Cuto
     (await liftBlock(link, withoutBlocks(withoutBlocks(staying, kept), lifted))) ?? {
       state: 'ROLLED_BACK',
       blocks: withBlocks(withoutBlocks(blocks, topics), kept),
-      lateAclsUntilMs: link.creations.isInDoubt ? link.clock.nowMs() + LATE_ACLS_MS : -1,
+      ...(link.creations.isInDoubt && {
+        lateAclsUntilMs: link.clock.nowMs() + LATE_ACLS_MS,
+        lateTopics: [...withoutBlocks(lateTopics, topics), ...topics],
+      }),
     }
   )
 }

@@ -29,7 +29,13 @@ import {
   requireLink,
   requireRunning,
 } from '../../runtime/operation-context.ts'
-import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
+import {
+  blockedTopicsOf,
+  isBeforePromote,
+  isInProgress,
+  lateBlocksOf,
+  writeBlockOf,
+} from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { writeDeniedTopics } from '../../tasks/acls/fence-acls.ts'
 import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
@@ -61,7 +67,7 @@ import { Drain } from './drain.ts'
 import { HoldGate, holdLimitMs } from './hold-gate.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
 import { awaitsFetch, retrySyncs } from './refresh-link.ts'
-import { isRefusal, planBlock } from './write-block.ts'
+import { isRefusal, planBlock, withoutLateEntries } from './write-block.ts'
 import { WriterPace } from './writer-pace.ts'
 
 type Context = Pick<
@@ -288,7 +294,8 @@ export class Cutovers implements CutoversApi {
     const atSource = request.blockWrites
       ? await querySource(link.name, source, () => source.describeAcls(signal))
       : undefined
-    const acls = atSource?.kind === 'acls' ? atSource.acls : undefined
+    const late = lateBlocksOf(link.cutover, clock.nowMs())
+    const acls = atSource?.kind === 'acls' ? withoutLateEntries(atSource.acls, late) : undefined
     return {
       state: acls || forwarding ? 'PREPARING' : 'DRAINING',
       pattern: 'pattern' in request.selection ? request.selection.pattern : null,
@@ -299,7 +306,8 @@ export class Cutovers implements CutoversApi {
       blocksWrites: acls !== undefined,
       blocks: [],
       hadSteadyWriters: false,
-      lateAclsUntilMs: -1,
+      lateAclsUntilMs: late.length > 0 ? (link.cutover?.lateAclsUntilMs ?? -1) : -1,
+      lateTopics: late,
       quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS,
       mayShortenQuietPeriod: request.quietPeriodMs === undefined,
       startTimeMs: clock.nowMs(),

@@ -186,6 +186,24 @@ for (const [response, state] of [
     deepEqual([view(fixture).state, fixture.source.admin.acls], ['ROLLED_BACK', []])
   })
 
+for (const arrival of ['before', 'after'] as const)
+  test(`a late DENY that arrives ${arrival} the next cutover does not outlast its rollback`, async () => {
+    const fixture = await mirroring()
+    const { admin } = fixture.source
+    const { createAcls } = admin
+    const land = delayDeny(fixture, 'lost')
+    await begin(fixture, { ...quick, timeoutMs: 2000 })
+    await run(fixture, 3)
+    Object.assign(admin, { createAcls, unreplicated: 2 })
+    if (arrival === 'before') await land()
+    await begin(fixture, { ...quick, quietPeriodMs: 100, timeoutMs: 500 })
+    await run(fixture, 1)
+    equal(view(fixture).state, 'ROLLED_BACK')
+    if (arrival === 'after') await land()
+    await run(fixture, 6)
+    deepEqual(admin.acls, [])
+  })
+
 test('a DENY that the operator creates after an orderly rollback stays', async () => {
   const fixture = await mirroring()
   fixture.source.admin.unreplicated = 2

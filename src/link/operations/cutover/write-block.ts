@@ -96,6 +96,14 @@ export async function findBlocks(
   }
 }
 
+/** A cutover that took a late entry for the operator's would never lift it. */
+export function withoutLateEntries(acls: readonly AclBinding[], topics: Topics): readonly AclBinding[] {
+  const present = new Set(acls.map(aclText))
+  const { denies, allows } = aclsOf(topics)
+  const late = new Set([...denies, ...allows].filter(acl => !present.has(aclText(markerOf(acl)))).map(aclText))
+  return acls.filter(acl => !late.has(aclText(acl)))
+}
+
 /** Deletes entries that reached the source after their block was lifted. One with a marker is of a newer cutover. */
 export async function liftLateEntries(link: Source, topics: Topics): Promise<void> {
   const isPresent = await readAcls(link)

@@ -103,7 +103,7 @@ function writeBlockWarnings({ clock }: Context, { cutover }: LinkRecord): string
   return [
     ...(blocked.length > 0 ? [`The write block on ${listed(blocked)} stays at the source. ${remedy}`] : []),
     ...(cutover && clock.nowMs() < cutover.lateAclsUntilMs
-      ? [`A CreateAcls request of the last cutover had no response, and may still create its DENY. ${remedy}`]
+      ? [`A CreateAcls request of a recent cutover had no response, and may still create its DENY. ${remedy}`]
       : []),
   ]
 }

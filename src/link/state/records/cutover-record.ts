@@ -28,9 +28,14 @@ export const cutoverFields = struct({
   hadSteadyWriters: bool({ tag: 1 }),
   lateAclsUntilMs: float64({ tag: 2, default: -1 }),
   mayShortenQuietPeriod: bool({ tag: 3 }),
+  lateTopics: array(struct(topicFields), { tag: 4, nullable: '0+', default: null }),
 })
 
-type Stored = Omit<CutoverRecord, 'state' | 'blocks'> & { state: string; blocks: readonly SourceBlock[] | null }
+type Stored = Omit<CutoverRecord, 'state' | 'blocks' | 'lateTopics'> & {
+  state: string
+  blocks: readonly SourceBlock[] | null
+  lateTopics: readonly CutoverTopic[] | null
+}
 
 /** Throws RangeError for a state of a newer version. */
 export function decodedCutover(fields: Stored): CutoverRecord {
@@ -38,7 +43,8 @@ export function decodedCutover(fields: Stored): CutoverRecord {
   if (!state) throw new RangeError(`unknown cutover state ${fields.state}`)
   // Older versions store no blocks.
   const isBlocked = fields.blocksWrites && state !== 'PREPARING' && state !== 'ROLLED_BACK'
-  return { ...fields, state, blocks: fields.blocks ?? (isBlocked ? withBlocks([], fields.topics) : []) }
+  const lateTopics = fields.lateTopics ?? (fields.lateAclsUntilMs >= 0 ? fields.topics : [])
+  return { ...fields, state, lateTopics, blocks: fields.blocks ?? (isBlocked ? withBlocks([], fields.topics) : []) }
 }
 
 export const isInProgress = ({ state }: CutoverRecord): boolean => state !== 'COMPLETED' && state !== 'ROLLED_BACK'
@@ -58,6 +64,10 @@ export function withBlocks(blocks: readonly SourceBlock[], added: readonly Cutov
 /** The blocks on the topics of this cutover. */
 export const ownBlocksOf = ({ blocks, topics }: CutoverRecord): SourceBlock[] =>
   withoutBlocks(blocks, withoutBlocks(blocks, topics))
+
+/** The topics whose block was lifted, but whose entries may still reach the source. */
+export const lateBlocksOf = (cutover: CutoverRecord | undefined, nowMs: number): CutoverTopic[] =>
+  cutover && nowMs < cutover.lateAclsUntilMs ? withoutBlocks(cutover.lateTopics, cutover.blocks) : []
 
 export const blockedTopicsOf = ({ blocks }: CutoverRecord): string[] =>
   blocks.filter(({ isMissing }) => !isMissing).map(({ mirrorTopic }) => mirrorTopic)

@@ -5,6 +5,7 @@ import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import { aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
+import { lateBlocksOf } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
@@ -18,7 +19,7 @@ import { type WithheldChange, type WithheldChanges, withheldCreations, withheldD
 import { withoutWriteBlocks } from './write-block-acls.ts'
 
 export interface AclSyncParts
-  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'logger'> {
+  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'logger'> {
   readonly linkId: MirrorRecord['linkId']
   readonly source: SourceCluster
   readonly filters: readonly AclFilter[]
@@ -40,7 +41,8 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const here = await destinationAcls(parts, there.acls)
   if (here.kind === 'security-disabled')
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
-  const blocks = parts.desired.link(parts.linkId)?.cutover?.blocks
+  const cutover = parts.desired.link(parts.linkId)?.cutover
+  const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]
   const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.fenceAtSource)
   return await reconcile(parts, {
     atSource,
