@@ -18,6 +18,10 @@ testHistories('every rule holds in new random histories', engineSimulator, {
     'out_of_range',
     'lost_marker',
     'lost_tombstone',
+    'cutovers',
+    'blockedPromotes',
+    'rollbacks',
+    'liftedBlocks',
   ],
 })
 

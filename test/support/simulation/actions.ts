@@ -3,6 +3,8 @@
  * ask for and what syncs follow.
  */
 import { type Action, needing } from './action.ts'
+import { openTransactionsOf } from './consumer-view.ts'
+import { cutoverActions } from './cutovers.ts'
 import { type SimulationFixture, soundNetwork } from './fixture.ts'
 import { sourceTopicNames } from './link-names.ts'
 import { operatorActions } from './operator-actions.ts'
@@ -14,7 +16,7 @@ import { syncActions } from './sync-actions.ts'
 const onSomeLog = (
   name: string,
   weight: number,
-  change: (log: SourceLog, fixture: SimulationFixture) => string,
+  change: (log: SourceLog, fixture: SimulationFixture, isBlocked: boolean) => string,
 ): Action => ({
   name,
   weight,
@@ -24,18 +26,20 @@ const onSomeLog = (
     const partition = fixture.below(topic?.partitions.length ?? 1)
     const log = topic?.partitions[partition]
     if (!log) return
-    fixture.note(`${name} ${topic.name}-${partition}: ${change(log, fixture)}`)
+    fixture.note(`${name} ${topic.name}-${partition}: ${change(log, fixture, model.isBlocked(topic.name))}`)
     model.wake()
   },
 })
 
 const kinds = ['plain', 'plain', 'plain', 'idempotent', 'transactional', 'commit', 'abort'] as const
 
-function appendSome(log: SourceLog, fixture: SimulationFixture): string {
+function appendSome(log: SourceLog, fixture: SimulationFixture, isBlocked: boolean): string {
   for (let count = 1 + fixture.below(5); count > 0; count--) {
     const gap = !log.compaction && fixture.random() < 0.15 ? 1 + fixture.below(30) : 0
     const kind = fixture.pick(fixture.has('transactions') ? kinds : kinds.slice(0, 4)) ?? 'plain'
-    log.append({ count: 1 + fixture.below(6), gap, kind, serial: fixture.batches++ })
+    // A producer that the write block refuses aborts its transaction.
+    if (isBlocked && openTransactionsOf(log.batches).length === 0) break
+    log.append({ count: 1 + fixture.below(6), gap, kind: isBlocked ? 'abort' : kind, serial: fixture.batches++ })
   }
   if (fixture.random() < 0.8) log.settleHighWatermark()
   return `end ${log.logEndOffset}, high watermark ${log.highWatermark}`
@@ -53,12 +57,12 @@ const sourceActions: readonly Action[] = [
   }),
   needing(
     'uncleanElections',
-    onSomeLog('unclean election', 3, (log, fixture) => {
+    onSomeLog('unclean election', 3, (log, fixture, isBlocked) => {
       // A cleaner that has relied on the lost records is not modelled.
       if (log.compaction) return 'skipped'
       const reach = Math.max(0, log.logEndOffset - log.logStartOffset)
       log.truncateTo(log.logEndOffset - fixture.below(Math.min(reach, 60) + 1))
-      if (fixture.random() < 0.6) appendSome(log, fixture)
+      if (fixture.random() < 0.6) appendSome(log, fixture, isBlocked)
       return `epoch ${log.leaderEpoch} from ${log.logEndOffset}`
     }),
   ),
@@ -86,7 +90,7 @@ const sourceActions: readonly Action[] = [
     act: fixture => {
       const name = fixture.pick(sourceTopicNames) ?? 'orders'
       if (fixture.random() < 0.7) return
-      fixture.modelOfTopic(name).delete(name, fixture.clock.monotonicMs())
+      fixture.modelOfTopic(name).delete(name)
       fixture.note(`source topic ${name} deleted`)
     },
   },
@@ -213,7 +217,7 @@ const localActions: readonly Action[] = [
   },
 ]
 
-const actions = [...sourceActions, ...localActions, ...operatorActions]
+const actions = [...sourceActions, ...localActions, ...operatorActions, ...cutoverActions]
 
 /** One thing of those that move data, and now and then one of those that syncs follow. */
 export function actAtRandom(fixture: SimulationFixture, promises: Promises): void {

@@ -68,6 +68,7 @@ export class Checks {
     for (const record of this.#durable.mirrors()) this.#checkMirror(record)
     for (const topic of cluster.topics.values()) this.#checkFence(topic)
     this.#checkPromises()
+    demandNone(this.#fixture.cutovers.problems())
     demandNone(await statusProblems(this.#fixture))
   }
 
@@ -76,6 +77,7 @@ export class Checks {
     await this.afterStep()
     const difference = publishedDifference(this.#fixture.cluster.statusRecords, this.#durable)
     demand(difference === undefined, () => `what is published is not what the state says: ${difference}`)
+    demandNone(this.#fixture.cutovers.problemsAtEnd())
     demandNone(livenessProblems(this.#fixture))
     demandNone(syncProblems(this.#fixture, this.#durable))
     for (const record of this.#durable.mirrors())
@@ -177,7 +179,8 @@ export class Checks {
   }
 
   #wasRequested(record: MirrorRecord): boolean {
-    if (record.history.at(-1)?.event === 'caughtUp') return this.#promises.promoting.has(record.topicId)
+    if (record.history.at(-1)?.event === 'caughtUp')
+      return [this.#promises, this.#fixture.cutovers].some(({ promoting }) => promoting.has(record.topicId))
     return (
       this.#promises.failingOver.has(record.topicId) || this.#durable.link(record.linkId)?.deletingSinceMs !== undefined
     )
@@ -242,6 +245,8 @@ export class Checks {
     for (const [topic, acknowledged] of mirrors) {
       const link = this.#durable.linkByName(linkOf(topic))
       const record = link && this.#durable.mirror(link.linkId, topic)
+      // A cutover promotes its mirrors, and can withdraw a promote.
+      if (record && acknowledged !== 'stopped' && this.#fixture.cutovers.promoting.has(record.topicId)) continue
       const right = {
         created: ['ACTIVE', 'FAILED'],
         promoted: ['PENDING_STOPPED', 'STOPPED', 'FAILED'],

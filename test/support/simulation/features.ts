@@ -21,7 +21,10 @@ const shares = {
   localGroups: 0.5,
   pauses: 0.7,
   /** The operator promotes and fails over single mirrors. */
-  stops: 0.8,
+  stops: 0.6,
+  cutovers: 0.5,
+  /** A CreateAcls request can take effect at the source long after it has timed out. */
+  lateAcls: 0.3,
 } as const
 
 export type Feature = keyof typeof shares

@@ -8,6 +8,7 @@ import { Engine } from '../../../src/link/engine.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { StateRecord } from '../../../src/link/ports/index.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
+import { CutoverWatch } from './cutovers.ts'
 import { drawFeatures, type Feature } from './features.ts'
 import { linkOf } from './link-names.ts'
 import { SimulatedCluster } from './simulated-cluster.ts'
@@ -26,11 +27,12 @@ export class SimulationFixture {
   readonly features: ReadonlySet<Feature>
   readonly clock = new ManualClock()
   /** What link `west` and link `east` mirror. */
-  readonly source = new SourceModel('source-cluster')
-  readonly east = new SourceModel('east-cluster')
+  readonly source = new SourceModel('source-cluster', this.clock)
+  readonly east = new SourceModel('east-cluster', this.clock)
   readonly sources = [this.source, this.east] as const
   readonly witness: Witness
   readonly cluster: SimulatedCluster
+  readonly cutovers: CutoverWatch = new CutoverWatch(this)
   readonly stateRecords: StateRecord[] = []
   readonly localFaults: LocalFaults = { ...soundDisk }
   readonly networkFaults: NetworkFaults = { ...soundNetwork }
@@ -53,6 +55,10 @@ export class SimulationFixture {
     this.random = seededRandom(seed)
     this.features = drawFeatures(this.random)
     this.witness = new Witness(this.clock, this.sources)
+    this.witness.onChange = change => {
+      if (change.kind === 'link') this.cutovers.onLink(change.record, this.witness.durable)
+      if (change.kind === 'mirror') this.cutovers.onMirror(change.record, this.witness.durable)
+    }
     this.cluster = new SimulatedCluster(this.witness)
     this.process = this.#newProcess()
     this.engine = this.#newEngine()
@@ -196,7 +202,9 @@ export class SimulationFixture {
       }),
       statusLog: simulatedStateLog(this.cluster.statusRecords, process, { effect: 'append status' }),
       destination: this.cluster.destination(process),
-      sources: simulatedSources({ process, faults }, address => (address.startsWith('east') ? this.east : this.source)),
+      sources: simulatedSources({ process, faults, hasLateAcls: this.has('lateAcls') }, address =>
+        address.startsWith('east') ? this.east : this.source,
+      ),
       clock: process.clock,
       random: process.random,
       logger: silentLogger,

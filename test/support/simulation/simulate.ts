@@ -4,6 +4,7 @@
  */
 import { actAtRandom } from './actions.ts'
 import { Checks } from './checks.ts'
+import { unblockMirrored } from './cutovers.ts'
 import { SimulationFixture, soundNetwork } from './fixture.ts'
 import type { Simulator } from './histories.ts'
 import { linkOf, sourceTopicNames } from './link-names.ts'
@@ -115,6 +116,8 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
     await checks.afterStep()
   }
   await adoptRewoundGroups(fixture)
+  unblockMirrored(fixture)
+  await fixture.clock.advance(6000)
 }
 
 /** A promote that has failed resumes as ACTIVE, and the others of its unit wait until it is requested again. */

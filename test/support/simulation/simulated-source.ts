@@ -1,6 +1,9 @@
 /** The simulated source as one process of ours sees it: questions and fetches that take time and may get no answer. */
 import { sleep } from '../../../src/core/clock.ts'
+import { aclText } from '../../../src/link/ports/acl-names.ts'
 import {
+  type AclBinding,
+  type SourceAdmin,
   type SourceCluster,
   type SourceClusterFactory,
   SourceError,
@@ -18,6 +21,7 @@ export interface SourceParts {
   readonly model: SourceModel
   readonly process: SimulatedProcess
   readonly faults: NetworkFaults
+  readonly hasLateAcls: boolean
 }
 
 /** `modelAt`: the cluster at an address. */
@@ -122,13 +126,54 @@ class SimulatedSourceCluster implements SourceCluster {
     return work()
   }
 
-  get admin(): never {
-    throw new Error('the simulation runs no cutover')
+  readonly admin: SourceAdmin = {
+    mayAlterAcls: async () => true,
+    createAcls: (acls, signal) => this.#replaceAcls(acls, acls, signal),
+    deleteAcls: (acls, signal) => this.#replaceAcls(acls, [], signal),
+    aclsByBroker: async (principal, signal) => {
+      await this.#query(signal)
+      const { acls, enforcedAcls } = this.#parts.model
+      return new Map(
+        [acls, enforcedAcls].map((all, index) => [index + 1, all.filter(acl => acl.principal === principal)]),
+      )
+    },
+    logEndOffsets: async (topics, signal) => {
+      await this.#query(signal)
+      const endsOf = (topic: string) => this.#topic(topic).partitions.map(({ logEndOffset }) => logEndOffset)
+      return new Map(topics.map(topic => [topic, endsOf(topic)]))
+    },
+    lastTimestamps: async () => new Map(),
+    ownUserNames: async () => [],
+    scramUsers: async () => [],
+  }
+
+  async #replaceAcls(removed: readonly AclBinding[], added: readonly AclBinding[], signal: AbortSignal): Promise<void> {
+    if (removed.length === 0) return
+    const { model, process, hasLateAcls } = this.#parts
+    const texts = new Set(removed.map(aclText))
+    const lagMs = Math.round(process.random() ** 3 * 1500)
+    const apply = () => model.changeAcls([...model.acls.filter(acl => !texts.has(aclText(acl))), ...added], lagMs)
+    await this.#query(signal)
+    // One at a time. A late DENY with a late marker cannot be told from the block of another link's cutover.
+    if (
+      hasLateAcls &&
+      added.length > 0 &&
+      model.clock.monotonicMs() > model.lateAclsUntilMs &&
+      process.random() < 0.3
+    ) {
+      const delayMs = Math.round(process.random() * 20_000)
+      model.lateAclsUntilMs = model.clock.monotonicMs() + delayMs
+      model.clock.after(delayMs, apply)
+      throw new SourceError('timeout', 'simulated: the request is delayed')
+    }
+    apply()
+    await this.#query(signal)
   }
 
   async describeAcls(signal?: AbortSignal) {
     await this.#query(signal)
-    return { kind: 'acls', acls: this.#parts.model.acls } as const
+    const { model, process } = this.#parts
+    return { kind: 'acls', acls: process.random() < 0.5 ? model.acls : model.enforcedAcls } as const
   }
 
   async listGroups(signal?: AbortSignal) {
@@ -201,8 +246,14 @@ class SimulatedSourceCluster implements SourceCluster {
     if (process.random() < faults.lostResponseRate) throw new SourceError('timeout', 'simulated: the answer was lost')
   }
 
+  #topic(name: string): SourceTopicModel {
+    const found = this.#parts.model.topics.get(name)
+    if (!found) throw new SourceError('unknown-topic', `the source has no topic ${name}`)
+    return found
+  }
+
   #log(topic: string, partition: number): SourceLog {
-    const found = this.#parts.model.topics.get(topic)?.partitions[partition]
+    const found = this.#topic(topic).partitions[partition]
     if (!found) throw new SourceError('unknown-topic', `the source has no partition ${topic}-${partition}`)
     return found
   }

@@ -2,8 +2,11 @@
  * The source cluster of the simulation: topics that outlive every process here, and what is wrong with it at the
  * moment.
  */
+import type { Clock } from '../../../src/core/clock.ts'
 import { randomUuid, type Uuid } from '../../../src/core/uuid.ts'
+import { aclText } from '../../../src/link/ports/acl-names.ts'
 import type { AclBinding, GroupOffset, SourceFailure } from '../../../src/link/ports/index.ts'
+import { denyWrites } from '../../../src/link/tasks/acls/write-block-acls.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { type Compaction, SourceLog } from './source-log.ts'
 
@@ -31,11 +34,19 @@ export class SourceModel {
   damagedResponses = 0
   /** Committed offsets by group, then by topic/partition. */
   readonly groups = new Map<string, Map<string, GroupOffset>>()
+  /** As the controller and one broker have them. */
   acls: readonly AclBinding[] = []
+  /** As the broker that leads all partitions has them. It applies changes later. */
+  enforcedAcls: readonly AclBinding[] = []
+  /** A CreateAcls request that has timed out takes effect then. */
+  lateAclsUntilMs = -1
+  readonly clock: Clock
+  readonly #aclVersions = { latest: 0, enforced: 0 }
   readonly #replacedMs = new Map<string, number>()
   readonly #waiting = new Set<() => void>()
 
-  constructor(clusterId: string) {
+  constructor(clusterId: string, clock: Clock) {
+    this.clock = clock
     this.clusterId = clusterId
   }
 
@@ -49,16 +60,32 @@ export class SourceModel {
     this.everyTopic.set(topic.topicId, topic)
   }
 
-  delete(name: string, nowMs: number): void {
+  changeAcls(acls: readonly AclBinding[], lagMs = 0): void {
+    const version = ++this.#aclVersions.latest
+    this.acls = acls
+    this.clock.after(lagMs, () => {
+      if (version < this.#aclVersions.enforced) return
+      this.#aclVersions.enforced = version
+      this.enforcedAcls = acls
+    })
+  }
+
+  /** True if the leaders refuse records for this topic. Transaction markers still arrive. */
+  isBlocked(topic: string): boolean {
+    const deny = aclText(denyWrites(topic))
+    return this.enforcedAcls.some(acl => acl.resourceName === topic && aclText(acl) === deny)
+  }
+
+  delete(name: string): void {
     const topic = this.topics.get(name)
-    if (topic) topic.deletedMs = nowMs
+    if (topic) topic.deletedMs = this.clock.monotonicMs()
     this.topics.delete(name)
   }
 
-  commit(group: string, offset: GroupOffset, nowMs: number): void {
+  commit(group: string, offset: GroupOffset): void {
     const offsets = this.groups.get(group) ?? new Map<string, GroupOffset>()
     const before = offsets.get(placeText(offset))
-    if (before) this.#replacedMs.set(`${group} ${placeText(before)} ${before.offset}`, nowMs)
+    if (before) this.#replacedMs.set(`${group} ${placeText(before)} ${before.offset}`, this.clock.monotonicMs())
     this.groups.set(group, offsets.set(placeText(offset), offset))
   }
 

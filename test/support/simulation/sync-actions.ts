@@ -48,7 +48,7 @@ const sourceActions: readonly Action[] = [
     weight: 12,
     act: fixture => {
       const { group, offset } = someOffset(fixture)
-      fixture.modelOfTopic(offset.topic).commit(group, offset, fixture.clock.monotonicMs())
+      fixture.modelOfTopic(offset.topic).commit(group, offset)
       fixture.note(`${group} commits ${offset.offset} in ${offset.topic}-${offset.partition} at the source`)
     },
   },
@@ -59,7 +59,7 @@ const sourceActions: readonly Action[] = [
       const model = fixture.pick(fixture.sources) ?? fixture.source
       const acl = fixture.pick(acls)
       if (!acl) return
-      model.acls = toggled(model.acls, acl)
+      model.changeAcls(toggled(model.acls, acl))
       fixture.note(`ACL of ${acl.principal} (${acl.resourceType}) at ${model.clusterId}: ${model.acls.includes(acl)}`)
     },
   },

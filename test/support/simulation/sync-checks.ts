@@ -33,7 +33,9 @@ function* aclProblems(
   state: DesiredState,
   { name, linkId, remoteClusterId = '' }: LinkRecord,
 ) {
-  const selected = fixture.modelOf(remoteClusterId).acls.filter(({ resourceType }) => resourceType === 2)
+  const selected = fixture
+    .modelOf(remoteClusterId)
+    .acls.filter(acl => acl.resourceType === 2 && acl.principal !== 'User:*')
   const wanted = new Set(selected.map(aclText))
   for (const acl of selected)
     if (!fixture.cluster.hasAcl(acl))

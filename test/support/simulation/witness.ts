@@ -10,7 +10,7 @@ import { DesiredState } from '../../../src/link/state/desired-state.ts'
 import type { GroupOffsetsRecord } from '../../../src/link/state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import type { OwnedAclRecord } from '../../../src/link/state/records/owned-acl-record.ts'
-import { decodeStateRecord } from '../../../src/link/state/records/record-codec.ts'
+import { decodeStateRecord, type StateChangeRecord } from '../../../src/link/state/records/record-codec.ts'
 import { decodeStateKey, recordKinds, type StateKey } from '../../../src/link/state/records/state-key.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import type { SourceModel } from './source-model.ts'
@@ -33,6 +33,8 @@ export class Witness {
   slowUntilMs = 0
   /** A link says that it creates an ACL. */
   onOwned: (acl: AclBinding) => void = () => {}
+  /** Called with each change before `durable` has it. */
+  onChange: (change: StateChangeRecord) => void = () => {}
   readonly #clock: Clock
   readonly #sources: readonly SourceModel[]
   readonly #decidedPromotes = new Set<Uuid>()
@@ -75,6 +77,7 @@ export class Witness {
       if (change.kind === 'group-offsets') this.#meant(change.record)
       if (change.kind === 'removed' && key.kind === recordKinds.link) this.#removedLinks.add(key.scope)
       if (change.kind === 'removed' && key.kind === recordKinds.ownedAcl) disowned.push(key)
+      this.onChange(change)
       this.durable.apply(change)
     }
     for (const { scope, name } of disowned) {
