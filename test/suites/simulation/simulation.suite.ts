@@ -22,6 +22,9 @@ testHistories('every rule holds in new random histories', engineSimulator, {
     'blockedPromotes',
     'rollbacks',
     'liftedBlocks',
+    'forwarded',
+    'heldBatches',
+    'movedProducers',
   ],
 })
 

@@ -223,6 +223,7 @@ const actions = [...sourceActions, ...localActions, ...operatorActions, ...cutov
 export function actAtRandom(fixture: SimulationFixture, promises: Promises): void {
   if (fixture.isStopping || fixture.process.killed) return fixture.kill()
   chosen(fixture, actions).act(fixture, promises)
+  fixture.producers.produce()
   if (fixture.random() < 0.4) chosen(fixture, syncActions).act(fixture, promises)
 }
 

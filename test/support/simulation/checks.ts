@@ -9,6 +9,7 @@ import { DesiredState } from '../../../src/link/state/desired-state.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { decodeStateRecord } from '../../../src/link/state/records/record-codec.ts'
 import { type BatchHeader, isControl } from '../../../src/protocol/batches/batch-header.ts'
+import { isForwardedProducerId } from '../../../src/protocol/batches/forwarded-producer-id.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf } from './link-names.ts'
 import { comparison, historyText, isFounded, livenessProblems } from './liveness.ts'
@@ -69,6 +70,7 @@ export class Checks {
     for (const topic of cluster.topics.values()) this.#checkFence(topic)
     this.#checkPromises()
     demandNone(this.#fixture.cutovers.problems())
+    demandNone(this.#fixture.producers.problems())
     demandNone(await statusProblems(this.#fixture))
   }
 
@@ -87,6 +89,7 @@ export class Checks {
         const isFollowing = record.state !== 'STOPPED' && record.failures.every(one => one.partition !== partition)
         if (isPromoted || isFollowing) this.#checkReaders(record, partition, convergenceProblems)
       }
+    demandNone(await this.#fixture.producers.problemsAtEnd())
   }
 
   #noteIncidents({ history, topicId }: MirrorRecord): void {
@@ -168,7 +171,7 @@ export class Checks {
       )
       for (const { header } of log.batches)
         demand(
-          header.producerId <= this.#fixture.cluster.producerIdFloor,
+          header.producerId <= this.#fixture.cluster.producerIdFloor || isForwardedProducerId(header.producerId),
           () => `${name}-${partition}: no producer id barrier`,
         )
     }

@@ -61,6 +61,7 @@ export class CutoverWatch {
   readonly #blocked = new Set<Uuid>()
   /** The topics whose block is kept, because their mirror has begun to stop. */
   readonly #kept = new Set<string>()
+  readonly #everKept = new Set<string>()
 
   constructor(fixture: SimulationFixture) {
     this.#fixture = fixture
@@ -68,6 +69,11 @@ export class CutoverWatch {
 
   mayStayBlocked(topic: string): boolean {
     return this.#kept.has(topic)
+  }
+
+  /** True if the block of this topic was kept at any time. */
+  wasKept(topic: string): boolean {
+    return this.#everKept.has(topic)
   }
 
   /** Call it when the record becomes durable, before `durable` has it. */
@@ -100,7 +106,8 @@ export class CutoverWatch {
 
   /** A cutover withdraws its own promotes before it rolls back, so one that is pending then is the operator's. */
   #noteKept({ mirrorTopic, state, stopping }: MirrorRecord, isRollingBack: boolean): void {
-    if (stopping || state === 'STOPPED' || (isRollingBack && state === 'PENDING_STOPPED')) this.#kept.add(mirrorTopic)
+    if (stopping || state === 'STOPPED' || (isRollingBack && state === 'PENDING_STOPPED'))
+      for (const set of [this.#kept, this.#everKept]) set.add(mirrorTopic)
   }
 
   /** A topic that was promoted behind a block is writable on one cluster only, and has every record of its source. */

@@ -25,6 +25,8 @@ const shares = {
   cutovers: 0.5,
   /** A CreateAcls request can take effect at the source long after it has timed out. */
   lateAcls: 0.3,
+  /** Link `west` forwards the records of producers. */
+  forwarding: 0.35,
 } as const
 
 export type Feature = keyof typeof shares

@@ -4,6 +4,7 @@ import { ManualClock } from '../../../src/core/fakes/manual-clock.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { silentLogger } from '../../../src/core/logger.ts'
 import type { Random } from '../../../src/core/random.ts'
+import type { Uuid } from '../../../src/core/uuid.ts'
 import { Engine } from '../../../src/link/engine.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { StateRecord } from '../../../src/link/ports/index.ts'
@@ -11,6 +12,7 @@ import type { MirrorRecord } from '../../../src/link/state/records/mirror-record
 import { CutoverWatch } from './cutovers.ts'
 import { drawFeatures, type Feature } from './features.ts'
 import { linkOf } from './link-names.ts'
+import { Producers } from './producers.ts'
 import { SimulatedCluster } from './simulated-cluster.ts'
 import type { NetworkFaults } from './simulated-fetch.ts'
 import { type LocalFaults, SimulatedProcess, soundDisk } from './simulated-process.ts'
@@ -33,6 +35,7 @@ export class SimulationFixture {
   readonly witness: Witness
   readonly cluster: SimulatedCluster
   readonly cutovers: CutoverWatch = new CutoverWatch(this)
+  readonly producers: Producers = new Producers(this)
   readonly stateRecords: StateRecord[] = []
   readonly localFaults: LocalFaults = { ...soundDisk }
   readonly networkFaults: NetworkFaults = { ...soundNetwork }
@@ -97,9 +100,14 @@ export class SimulationFixture {
   #restartClean(): void {
     this.isStopping = false
     this.cluster.forgetAdoptions()
+    for (const source of this.sources) source.describedMs.clear()
     this.process = this.#newProcess()
     this.engine = this.#newEngine()
     void this.engine.start()
+  }
+
+  leaderOf(_topicId: Uuid, _partition: number): Pick<SimulationFixture, 'engine' | 'process'> {
+    return this
   }
 
   /** The source of a link's mirrors. */

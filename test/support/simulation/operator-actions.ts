@@ -160,6 +160,7 @@ function requestLink(fixture: SimulationFixture, promises: Promises, name: LinkN
     'mirror.unclean.truncation.policy': fixture.pick(['fail', 'truncate', 'truncate'] as const) ?? 'fail',
     'topic.config.sync.include': fixture.pick(['retention.ms', 'delete.retention.ms'] as const) ?? 'retention.ms',
   }
+  if (name === 'west' && fixture.has('forwarding')) configs['mirror.produce.forwarding.enable'] = 'true'
   if (name === 'east') {
     configs['auto.create.mirror.topics.enable'] = 'true'
     configs['auto.create.mirror.topics.filters'] = filters.topics

@@ -7,10 +7,12 @@ import {
   type SourceCluster,
   type SourceClusterFactory,
   SourceError,
+  type SourceProducer,
   type SourceSurvey,
   type SourceTopic,
   type SourceTopicConfig,
 } from '../../../src/link/ports/index.ts'
+import { ErrorCode } from '../../../src/protocol/errors.ts'
 import { openTransactionsOf } from './consumer-view.ts'
 import { type NetworkFaults, SimulatedFetch } from './simulated-fetch.ts'
 import type { SimulatedProcess } from './simulated-process.ts'
@@ -82,13 +84,14 @@ class SimulatedSourceCluster implements SourceCluster {
   }
 
   async describeTopics(names: readonly string[] | 'all', signal?: AbortSignal): Promise<SourceTopic[]> {
-    const { topics, forbidden } = this.#parts.model
+    const { topics, forbidden, describedMs, clock } = this.#parts.model
     await this.#query(signal)
     const wanted = names === 'all' ? [...topics.keys()].filter(name => !forbidden.has(name)) : names
     return wanted.flatMap(name => {
       if (forbidden.has(name)) throw new SourceError('authorization', `the link may not describe ${name}`)
       const topic = topics.get(name)
       if (!topic) return []
+      for (const log of topic.partitions) if (!describedMs.has(log)) describedMs.set(log, clock.monotonicMs())
       const partitions = topic.partitions.map(({ leaderEpoch }, partition) => ({ partition, leader: 1, leaderEpoch }))
       return [{ name, topicId: topic.topicId, internal: false, partitions }]
     })
@@ -124,6 +127,26 @@ class SimulatedSourceCluster implements SourceCluster {
 
   whileResponding<T>(work: () => Promise<T>): Promise<T> {
     return work()
+  }
+
+  readonly producer: SourceProducer = {
+    send: async ({ name, topicId }, { partition, records }) => {
+      const { model, process, faults } = this.#parts
+      const travel = () => sleep(process.clock, Math.round(process.random() ** 3 * (1500 + faults.latencyMsMax)))
+      const rejected = (errorCode: number) => ({ kind: 'rejected', errorCode, message: '', recordErrors: [] }) as const
+      if (model.outage || this.#closed) return { kind: 'unsent', message: 'simulated: no connection' }
+      await travel()
+      const topic = model.topics.get(name)
+      const log = topic?.topicId === topicId ? topic.partitions[partition] : undefined
+      if (!log) return rejected(ErrorCode.UNKNOWN_TOPIC_ID)
+      if (model.isBlocked(name)) return rejected(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      const baseOffset = log.produce(records)
+      log.sample(model.clock.monotonicMs())
+      model.wake()
+      await travel()
+      if (process.random() < faults.lostResponseRate) return { kind: 'unknown', message: 'simulated: no response' }
+      return { kind: 'written', baseOffset, logAppendTimeMs: -1n }
+    },
   }
 
   readonly admin: SourceAdmin = {

@@ -7,6 +7,7 @@ import type { Random } from '../../../src/core/random.ts'
 import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
+import { restampBatch } from '../../../src/protocol/batches/restamp-batch.ts'
 import { openTransactionsOf, type StoredBatch } from './consumer-view.ts'
 import { cleaned } from './source-cleaner.ts'
 
@@ -145,6 +146,20 @@ export class SourceLog {
       value: compaction && compaction.random() < 0.3 ? null : Buffer.from(`value ${serial}.${offsetDelta}`),
     }))
     this.#store(buildBatch({ baseOffset, leaderEpoch, ...producer, records }))
+  }
+
+  /** Appends a client's batch and replicates it, unless it is a retry. Returns its offset. */
+  produce(bytes: Buffer): number {
+    const { producerId, baseSequence } = readBatchHeader(bytes, 0)
+    const last =
+      producerId < 0n ? undefined : this.batches.findLast(({ header }) => header.producerId === producerId)?.header
+    const baseOffset = last?.baseSequence === baseSequence ? last.baseOffset : this.logEndOffset
+    if (baseOffset === this.logEndOffset) {
+      restampBatch(bytes, 0, { baseOffset, leaderEpoch: this.leaderEpoch })
+      this.#store(bytes)
+    }
+    this.settleHighWatermark()
+    return baseOffset
   }
 
   #store(bytes: Buffer): void {

@@ -40,6 +40,8 @@ export class SourceModel {
   enforcedAcls: readonly AclBinding[] = []
   /** A CreateAcls request that has timed out takes effect then. */
   lateAclsUntilMs = -1
+  /** When the link coordinator first got each partition in a Metadata response. */
+  readonly describedMs = new Map<SourceLog, number>()
   readonly clock: Clock
   readonly #aclVersions = { latest: 0, enforced: 0 }
   readonly #replacedMs = new Map<string, number>()

@@ -39,7 +39,8 @@ function isReplayed({ engine }: SimulationFixture, link: string): boolean {
 function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view: MirrorView): Generator<string> {
   const { clock, witness, cluster } = fixture
   const logs = cluster.topics.get(record.topicId)?.logs
-  const source = fixture.modelOf(record.sourceClusterId).everyTopic.get(record.sourceTopicId)
+  const model = fixture.modelOf(record.sourceClusterId)
+  const source = model.everyTopic.get(record.sourceTopicId)
   // The engine replays a record a moment after it has become durable.
   if (!logs || !source || view.stateTimeMs !== record.stateTimeMs || view.status === 'STOPPED') return
   const nowMs = clock.monotonicMs()
@@ -47,6 +48,8 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
   if (isHealthy) fixture.count('healthy')
   if (isHealthy && nowMs - (source.deletedMs ?? nowMs) > healthyMs) yield `${source.name} is HEALTHY without a source`
   for (const [partition, theirs] of source.partitions.entries()) {
+    // The promise covers what the source has reported.
+    if (!logs[partition] && nowMs - (model.describedMs.get(theirs) ?? nowMs) < healthyMs) continue
     const end = logs[partition]?.logEndOffset ?? 0
     const holds = (ageMs: number): boolean => {
       const sinceMs = nowMs - ageMs
