@@ -25,6 +25,7 @@ testHistories('every rule holds in new random histories', engineSimulator, {
     'forwarded',
     'heldBatches',
     'movedProducers',
+    'promotedSchemas',
   ],
 })
 

@@ -9,6 +9,7 @@ import { type SimulationFixture, soundNetwork } from './fixture.ts'
 import { sourceTopicNames } from './link-names.ts'
 import { operatorActions } from './operator-actions.ts'
 import type { Promises } from './promises.ts'
+import { schemaActions } from './schemas.ts'
 import { soundDisk } from './simulated-process.ts'
 import type { SourceLog } from './source-log.ts'
 import { syncActions } from './sync-actions.ts'
@@ -217,7 +218,7 @@ const localActions: readonly Action[] = [
   },
 ]
 
-const actions = [...sourceActions, ...localActions, ...operatorActions, ...cutoverActions]
+const actions = [...sourceActions, ...localActions, ...operatorActions, ...cutoverActions, ...schemaActions]
 
 /** One thing of those that move data, and now and then one of those that syncs follow. */
 export function actAtRandom(fixture: SimulationFixture, promises: Promises): void {

@@ -17,6 +17,7 @@ import { type LostRange, prefixProblem } from './prefix.ts'
 import type { Promises } from './promises.ts'
 import { publishedDifference } from './published.ts'
 import { convergenceProblems, type MirroredPartition, recordProblems, transactionProblems } from './reader-checks.ts'
+import { missingSchemas, schemaProblems } from './schemas.ts'
 import type { SourceModel } from './source-model.ts'
 import { statusProblems } from './status-checks.ts'
 import { syncProblems } from './sync-checks.ts'
@@ -80,6 +81,7 @@ export class Checks {
     const difference = publishedDifference(this.#fixture.cluster.statusRecords, this.#durable)
     demand(difference === undefined, () => `what is published is not what the state says: ${difference}`)
     demandNone(this.#fixture.cutovers.problemsAtEnd())
+    demandNone(schemaProblems(this.#fixture))
     demandNone(livenessProblems(this.#fixture))
     demandNone(syncProblems(this.#fixture, this.#durable))
     for (const record of this.#durable.mirrors())
@@ -154,7 +156,9 @@ export class Checks {
   #checkStop(record: MirrorRecord): void {
     const logs = this.#fixture.logsOf(record)
     const name = record.mirrorTopic
-    this.#fixture.count(record.history.at(-1)?.event === 'caughtUp' ? 'promotes' : 'failovers')
+    const isPromote = record.history.at(-1)?.event === 'caughtUp'
+    this.#fixture.count(isPromote ? 'promotes' : 'failovers')
+    if (isPromote) demandNone(missingSchemas(this.#fixture, record))
     demand(
       this.#wasRequested(record),
       () => `${name} was stopped and nobody had asked for it\n  ${historyText(record)}`,

@@ -27,6 +27,8 @@ const shares = {
   lateAcls: 0.3,
   /** Link `west` forwards the records of producers. */
   forwarding: 0.35,
+  /** Link `west` syncs schemas. */
+  schemas: 0.35,
 } as const
 
 export type Feature = keyof typeof shares

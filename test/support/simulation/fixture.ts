@@ -13,6 +13,7 @@ import { CutoverWatch } from './cutovers.ts'
 import { drawFeatures, type Feature } from './features.ts'
 import { linkOf } from './link-names.ts'
 import { Producers } from './producers.ts'
+import { SimulatedRegistries } from './schemas.ts'
 import { SimulatedCluster } from './simulated-cluster.ts'
 import type { NetworkFaults } from './simulated-fetch.ts'
 import { type LocalFaults, SimulatedProcess, soundDisk } from './simulated-process.ts'
@@ -36,6 +37,7 @@ export class SimulationFixture {
   readonly cluster: SimulatedCluster
   readonly cutovers: CutoverWatch = new CutoverWatch(this)
   readonly producers: Producers = new Producers(this)
+  readonly registries = new SimulatedRegistries()
   readonly stateRecords: StateRecord[] = []
   readonly localFaults: LocalFaults = { ...soundDisk }
   readonly networkFaults: NetworkFaults = { ...soundNetwork }
@@ -213,6 +215,7 @@ export class SimulationFixture {
       sources: simulatedSources({ process, faults, hasLateAcls: this.has('lateAcls') }, address =>
         address.startsWith('east') ? this.east : this.source,
       ),
+      openSchemaSync: this.registries.opener(process),
       clock: process.clock,
       random: process.random,
       logger: silentLogger,

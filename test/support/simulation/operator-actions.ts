@@ -1,6 +1,7 @@
 /** What operators ask our node for in the simulation: links, mirrors, verbs, properties. Answers are not waited for. */
 import type { MirrorAction } from '../../../src/core/mirror-actions.ts'
 import { linkRequest, mirrorRequest } from '../../../src/link/fakes/engine-fixture.ts'
+import { syncingSchemas } from '../../../src/link/fakes/fake-registries.ts'
 import { type Action, needing } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { type LinkName, linkOf, sourceTopicNames, topicNames } from './link-names.ts'
@@ -161,6 +162,7 @@ function requestLink(fixture: SimulationFixture, promises: Promises, name: LinkN
     'topic.config.sync.include': fixture.pick(['retention.ms', 'delete.retention.ms'] as const) ?? 'retention.ms',
   }
   if (name === 'west' && fixture.has('forwarding')) configs['mirror.produce.forwarding.enable'] = 'true'
+  if (name === 'west' && fixture.has('schemas')) Object.assign(configs, syncingSchemas)
   if (name === 'east') {
     configs['auto.create.mirror.topics.enable'] = 'true'
     configs['auto.create.mirror.topics.filters'] = filters.topics

@@ -131,7 +131,11 @@ export class Producers {
   *problems(): Generator<string> {
     const fixture = this.#fixture
     const { source, witness, incarnations } = fixture
-    const isFaulty = source.outage || source.forbidden.size > 0 || witness.nowMs < witness.slowUntilMs
+    const isFaulty =
+      source.outage ||
+      fixture.registries.outages.size > 0 ||
+      source.forbidden.size > 0 ||
+      witness.nowMs < witness.slowUntilMs
     if (isFaulty || this.#calm?.incarnations !== incarnations) this.#calm = { sinceMs: witness.nowMs, incarnations }
     for (const { record, partition } of this.#running()) {
       const route = fixture.leaderOf(record.topicId, partition).engine.forwarding.route(record.topicId)

@@ -84,6 +84,7 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
   Object.assign(fixture.localFaults, soundDisk)
   Object.assign(fixture.networkFaults, soundNetwork)
   fixture.slow()
+  fixture.registries.outages.clear()
   for (const source of fixture.sources) {
     source.outage = undefined
     source.damagedResponses = 0
