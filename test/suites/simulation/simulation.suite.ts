@@ -26,6 +26,9 @@ testHistories('every rule holds in new random histories', engineSimulator, {
     'heldBatches',
     'movedProducers',
     'promotedSchemas',
+    'proposals',
+    'coordinatorChanges',
+    'deposedLeaders',
   ],
 })
 

@@ -144,14 +144,17 @@ const sourceActions: readonly Action[] = [
   },
 ]
 
+const someNode = (fixture: SimulationFixture) => fixture.pick(fixture.nodes.all) ?? fixture.nodes.coordinator
+
 const localActions: readonly Action[] = [
   {
     name: 'kill',
     needs: 'crashes',
     weight: 5,
     act: fixture => {
-      fixture.note('killed')
-      fixture.kill()
+      const node = someNode(fixture)
+      fixture.note(`node ${node.id} is killed`)
+      fixture.nodes.kill(node)
     },
   },
   {
@@ -160,8 +163,9 @@ const localActions: readonly Action[] = [
     weight: 3,
     act: fixture => {
       const plan = { at: fixture.below(12), side: fixture.random() < 0.5 ? 'before' : 'after' } as const
-      fixture.note(`to be killed ${plan.side} effect ${plan.at}`)
-      fixture.process.planCrash(plan)
+      const node = someNode(fixture)
+      fixture.note(`node ${node.id} is to be killed ${plan.side} effect ${plan.at}`)
+      node.process.planCrash(plan)
     },
   },
   {
@@ -169,9 +173,10 @@ const localActions: readonly Action[] = [
     needs: 'crashes',
     weight: 2,
     act: fixture => {
+      if (fixture.has('secondNode')) return
       const zombieMs = fixture.below(1000)
       fixture.note(`taken over; the process before ends in ${zombieMs} ms`)
-      fixture.takeOver(zombieMs)
+      fixture.nodes.takeOver(zombieMs)
     },
   },
   {
@@ -179,8 +184,42 @@ const localActions: readonly Action[] = [
     needs: 'crashes',
     weight: 1,
     act: fixture => {
-      fixture.note('stopped')
-      fixture.stop()
+      const node = someNode(fixture)
+      fixture.note(`node ${node.id} stops`)
+      node.isStopping = true
+      void node.engine.stop()
+    },
+  },
+  {
+    name: 'new coordinator',
+    needs: 'secondNode',
+    weight: 3,
+    act: fixture => {
+      const { id } = someNode(fixture)
+      fixture.note(`node ${id} becomes the link coordinator`)
+      fixture.count('coordinatorChanges')
+      fixture.nodes.appoint(id)
+    },
+  },
+  {
+    name: 'new leader',
+    needs: 'secondNode',
+    weight: 8,
+    act: fixture => {
+      const { id } = someNode(fixture)
+      const topic = fixture.pick([...fixture.cluster.topics.values()])
+      fixture.note(`node ${id} leads ${topic?.name}`)
+      for (const log of topic?.logs ?? []) fixture.nodes.elect(log, id)
+    },
+  },
+  {
+    name: 'partition between the nodes',
+    needs: 'secondNode',
+    weight: 4,
+    act: fixture => {
+      fixture.nodes.areCutOff = fixture.random() < 0.35
+      fixture.slow()
+      fixture.note(`the nodes are cut off from each other: ${fixture.nodes.areCutOff}`)
     },
   },
   {
@@ -220,9 +259,16 @@ const localActions: readonly Action[] = [
 
 const actions = [...sourceActions, ...localActions, ...operatorActions, ...cutoverActions, ...schemaActions]
 
+/** The machine of a node that is stopping may lose its power before it is done. Returns true if a node restarts. */
+export function restartEnded({ nodes }: SimulationFixture): boolean {
+  const ended = nodes.all.filter(({ isStopping, process }) => isStopping || process.killed)
+  for (const node of ended) nodes.kill(node)
+  return ended.length > 0
+}
+
 /** One thing of those that move data, and now and then one of those that syncs follow. */
 export function actAtRandom(fixture: SimulationFixture, promises: Promises): void {
-  if (fixture.isStopping || fixture.process.killed) return fixture.kill()
+  if (restartEnded(fixture)) return
   chosen(fixture, actions).act(fixture, promises)
   fixture.producers.produce()
   if (fixture.random() < 0.4) chosen(fixture, syncActions).act(fixture, promises)

@@ -57,7 +57,8 @@ export class Checks {
   }
 
   async afterStep(): Promise<void> {
-    const { stateRecords, cluster, witness } = this.#fixture
+    const { cluster, witness } = this.#fixture
+    const { stateRecords } = cluster
     for (; this.#read < stateRecords.length; this.#read++) {
       const record = stateRecords[this.#read]
       if (!record) continue
@@ -228,11 +229,15 @@ export class Checks {
 
   /** Every topic here was made to be a mirror. */
   #checkFence({ topicId, name }: { topicId: Uuid; name: string }): void {
-    const { kind } = this.#fixture.engine.writeStatus(topicId, name)
-    demand(
-      kind !== 'writable' || this.#stopped.has(topicId),
-      () => `${name} (${topicId}) can be written before its time`,
-    )
+    const { nodes } = this.#fixture
+    for (const { engine, stateLog, other } of nodes.all) {
+      // The brokers' write fence protects a new mirror until a follower has replayed its creation.
+      if (other && stateLog.position < nodes.stateTopic.records.length) continue
+      demand(
+        engine.writeStatus(topicId, name).kind !== 'writable' || this.#stopped.has(topicId),
+        () => `${name} (${topicId}) can be written before its time`,
+      )
+    }
   }
 
   #checkPromises(): void {

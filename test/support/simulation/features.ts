@@ -29,6 +29,7 @@ const shares = {
   forwarding: 0.35,
   /** Link `west` syncs schemas. */
   schemas: 0.35,
+  secondNode: 0.35,
 } as const
 
 export type Feature = keyof typeof shares

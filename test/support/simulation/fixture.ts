@@ -1,13 +1,10 @@
-/** Everything that outlives a process in the simulation, and the process that runs now. */
+/** Everything that outlives a process in the simulation, and the nodes that run now. */
 
 import { ManualClock } from '../../../src/core/fakes/manual-clock.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import { silentLogger } from '../../../src/core/logger.ts'
 import type { Random } from '../../../src/core/random.ts'
-import type { Uuid } from '../../../src/core/uuid.ts'
-import { Engine } from '../../../src/link/engine.ts'
+import type { Engine } from '../../../src/link/engine.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
-import type { StateRecord } from '../../../src/link/ports/index.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { CutoverWatch } from './cutovers.ts'
 import { drawFeatures, type Feature } from './features.ts'
@@ -16,9 +13,8 @@ import { Producers } from './producers.ts'
 import { SimulatedRegistries } from './schemas.ts'
 import { SimulatedCluster } from './simulated-cluster.ts'
 import type { NetworkFaults } from './simulated-fetch.ts'
-import { type LocalFaults, SimulatedProcess, soundDisk } from './simulated-process.ts'
-import { simulatedSources } from './simulated-source.ts'
-import { simulatedStateLog } from './simulated-state-log.ts'
+import { SimulatedNodes } from './simulated-nodes.ts'
+import { type LocalFaults, type SimulatedProcess, soundDisk } from './simulated-process.ts'
 import { SourceModel, type SourceTopicModel } from './source-model.ts'
 import { Witness } from './witness.ts'
 
@@ -38,14 +34,9 @@ export class SimulationFixture {
   readonly cutovers: CutoverWatch = new CutoverWatch(this)
   readonly producers: Producers = new Producers(this)
   readonly registries = new SimulatedRegistries()
-  readonly stateRecords: StateRecord[] = []
   readonly localFaults: LocalFaults = { ...soundDisk }
   readonly networkFaults: NetworkFaults = { ...soundNetwork }
-  process: SimulatedProcess
-  engine: Engine
-  isStopping = false
-  /** How many processes there were. */
-  incarnations = 0
+  readonly nodes: SimulatedNodes
   /** How often things happened, which shows that the rules were exercised. */
   readonly counts: Record<string, number> = {}
   /** The requests that have no response yet. */
@@ -65,51 +56,22 @@ export class SimulationFixture {
       if (change.kind === 'mirror') this.cutovers.onMirror(change.record, this.witness.durable)
     }
     this.cluster = new SimulatedCluster(this.witness)
-    this.process = this.#newProcess()
-    this.engine = this.#newEngine()
+    this.nodes = new SimulatedNodes(this)
   }
 
-  /** An orderly stop, which may be under way when the machine loses its power. */
-  stop(): void {
-    this.isStopping = true
-    void this.engine.stop()
+  /** Of the link coordinator, to which operators send their requests. */
+  get engine(): Engine {
+    return this.nodes.coordinator.engine
   }
 
-  /** The machine loses its power: of what was not flushed any part may be gone. Another process starts. */
-  kill(): void {
-    this.isStopping = false
-    this.process.kill()
-    for (const topic of this.cluster.topics.values())
-      for (const log of topic.logs) {
-        const unflushed = log.batches.filter(batch => batch.header.lastOffset >= log.flushedOffset)
-        const survivor = unflushed[Math.floor(this.random() * (unflushed.length + 1)) - 1]
-        if (survivor) log.flushedOffset = survivor.header.lastOffset + 1
-      }
-    this.cluster.loseUnflushed()
-    this.#restartClean()
+  get process(): SimulatedProcess {
+    return this.nodes.coordinator.process
   }
 
-  /** Another process takes over while this one still runs, for a while; nothing on disks is lost. */
-  takeOver(zombieMs: number): void {
-    const deposed = this.process
-    deposed.depose()
-    this.witness.zombieUntilMs = Math.max(this.witness.zombieUntilMs, this.clock.monotonicMs() + zombieMs)
-    this.clock.after(zombieMs, () => deposed.kill())
-    this.#restartClean()
-  }
-
-  /** A restart after which the same things may be asked again. */
-  #restartClean(): void {
-    this.isStopping = false
+  onNewCoordinator(): void {
+    this.witness.newTermMs = this.clock.monotonicMs()
     this.cluster.forgetAdoptions()
     for (const source of this.sources) source.describedMs.clear()
-    this.process = this.#newProcess()
-    this.engine = this.#newEngine()
-    void this.engine.start()
-  }
-
-  leaderOf(_topicId: Uuid, _partition: number): Pick<SimulationFixture, 'engine' | 'process'> {
-    return this
   }
 
   /** The source of a link's mirrors. */
@@ -148,7 +110,7 @@ export class SimulationFixture {
   /** Disks or network changed. */
   slow(): void {
     const isSlow = Math.max(this.localFaults.latencyMsMax, this.networkFaults.latencyMsMax) > soundDisk.latencyMsMax
-    if (isSlow) this.witness.slowUntilMs = Number.POSITIVE_INFINITY
+    if (isSlow || this.nodes.areCutOff) this.witness.slowUntilMs = Number.POSITIVE_INFINITY
     else if (this.witness.slowUntilMs === Number.POSITIVE_INFINITY)
       this.witness.slowUntilMs = this.clock.monotonicMs() + 15_000
   }
@@ -162,17 +124,18 @@ export class SimulationFixture {
   }
 
   /**
-   * Follows an operator's request, which the history does not wait for. `onAccepted` is skipped if another process has
-   * taken over meanwhile. Resolves after any response.
+   * Follows an operator's request, which the history does not wait for. `onAccepted` is skipped if the link
+   * coordinator has changed meanwhile. Resolves after any response.
    */
   async request<T>(text: string, response: Promise<T>, onAccepted: (result: T) => void = () => {}): Promise<void> {
     const request = { text, process: this.process }
+    const { term } = this.nodes
     this.note(`${text}: requested`)
     this.#requests.add(request)
     await response.then(
       result => {
         this.note(`${text}: accepted`)
-        if (request.process === this.process) onAccepted(result)
+        if (term === this.nodes.term) onAccepted(result)
       },
       error => this.note(`${text}: ${error}`),
     )
@@ -195,30 +158,5 @@ export class SimulationFixture {
 
   pick<T>(items: readonly T[]): T | undefined {
     return items[this.below(items.length)]
-  }
-
-  #newProcess(): SimulatedProcess {
-    this.incarnations++
-    const random = seededRandom(this.seed * 1000 + this.incarnations)
-    return new SimulatedProcess({ clock: this.clock, random, faults: this.localFaults })
-  }
-
-  #newEngine(): Engine {
-    const { process, networkFaults: faults } = this
-    return new Engine({
-      stateLog: simulatedStateLog(this.stateRecords, process, {
-        effect: 'append state',
-        decided: records => this.witness.decided(records),
-      }),
-      statusLog: simulatedStateLog(this.cluster.statusRecords, process, { effect: 'append status' }),
-      destination: this.cluster.destination(process),
-      sources: simulatedSources({ process, faults, hasLateAcls: this.has('lateAcls') }, address =>
-        address.startsWith('east') ? this.east : this.source,
-      ),
-      openSchemaSync: this.registries.opener(process),
-      clock: process.clock,
-      random: process.random,
-      logger: silentLogger,
-    })
   }
 }

@@ -34,7 +34,7 @@ export class Producers {
   readonly #fixture: SimulationFixture
   readonly #producers = new Map<string, Producer>()
   readonly #checked = new Set<Uuid>()
-  #calm: { readonly sinceMs: number; readonly incarnations: number } | undefined
+  #calm: { readonly sinceMs: number; readonly restarts: number } | undefined
 
   constructor(fixture: SimulationFixture) {
     this.#fixture = fixture
@@ -74,7 +74,7 @@ export class Producers {
   async #send(producer: Producer): Promise<void> {
     const fixture = this.#fixture
     const { record, partition, isIdempotent, acknowledged } = producer
-    const { engine, process } = fixture.leaderOf(record.topicId, partition)
+    const { engine, process } = fixture.nodes.leaderOf(record.topicId, partition)
     if (producer.sentTo?.killed === false || process.killed) return
     producer.sentTo = process
     let route = engine.forwarding.route(record.topicId)
@@ -83,7 +83,7 @@ export class Producers {
       await sleep(process.clock, requestMs, route.released)
       route = engine.forwarding.route(record.topicId)
     }
-    const isLeader = () => !process.killed && fixture.leaderOf(record.topicId, partition).process === process
+    const isLeader = () => !process.killed && fixture.nodes.leaderOf(record.topicId, partition).process === process
     if (route?.kind === 'open' && isLeader()) {
       const producerId = forwardedProducerId(route.forwardingKey, localId) ?? -1n
       const records = buildBatch({
@@ -100,7 +100,7 @@ export class Producers {
   /** Resolves to the batch's offset if the broker may acknowledge it. */
   async #forward({ record, partition, log, isIdempotent }: Producer, route: OpenRoute, records: Buffer) {
     const fixture = this.#fixture
-    const { clock } = fixture.leaderOf(record.topicId, partition).process
+    const { clock } = fixture.nodes.leaderOf(record.topicId, partition).process
     const result = await route.send({ partition, records, timeoutMs: requestMs, sendWithinMs: requestMs, sender: 1 })
     if (result.kind === 'rejected' && result.errorCode === ErrorCode.POLICY_VIOLATION)
       fixture.witness.demand(
@@ -130,15 +130,16 @@ export class Producers {
 
   *problems(): Generator<string> {
     const fixture = this.#fixture
-    const { source, witness, incarnations } = fixture
+    const { source, witness, nodes } = fixture
+    const restarts = nodes.incarnations + nodes.term
     const isFaulty =
       source.outage ||
       fixture.registries.outages.size > 0 ||
       source.forbidden.size > 0 ||
       witness.nowMs < witness.slowUntilMs
-    if (isFaulty || this.#calm?.incarnations !== incarnations) this.#calm = { sinceMs: witness.nowMs, incarnations }
+    if (isFaulty || this.#calm?.restarts !== restarts) this.#calm = { sinceMs: witness.nowMs, restarts }
     for (const { record, partition } of this.#running()) {
-      const route = fixture.leaderOf(record.topicId, partition).engine.forwarding.route(record.topicId)
+      const route = fixture.nodes.leaderOf(record.topicId, partition).engine.forwarding.route(record.topicId)
       if (route?.kind === 'held' && witness.nowMs - Math.max(route.sinceMs, this.#calm.sinceMs) > holdMs)
         yield `${record.mirrorTopic} has held its producers since ${route.sinceMs} ms, although nothing is wrong`
     }

@@ -2,7 +2,7 @@
  * One run of the simulation, from its seed alone: random steps with checks after each, then healing and the final
  * checks.
  */
-import { actAtRandom } from './actions.ts'
+import { actAtRandom, restartEnded } from './actions.ts'
 import { Checks } from './checks.ts'
 import { unblockMirrored } from './cutovers.ts'
 import { SimulationFixture, soundNetwork } from './fixture.ts'
@@ -46,14 +46,14 @@ export async function simulate(seed: number): Promise<SimulationReport> {
   } catch (error) {
     throw new SimulationFailure(fixture, error)
   }
-  return { counts: { ...fixture.counts, incarnations: fixture.incarnations }, trace: fixture.trace }
+  return { counts: { ...fixture.counts, incarnations: fixture.nodes.incarnations }, trace: fixture.trace }
 }
 
 export const engineSimulator: Simulator = { script: 'simulate', run: async seed => (await simulate(seed)).counts }
 
 async function run(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
   for (const name of sourceTopicNames) if (fixture.random() < 0.8) fixture.createSourceTopic(name)
-  fixture.kill()
+  fixture.nodes.start()
   await fixture.clock.advance(1000)
   await createLinks(fixture, promises)
   createMirrors(fixture, promises)
@@ -79,8 +79,9 @@ const sample = (fixture: SimulationFixture) => {
 /** All faults end; the link goes on, failed and paused mirrors are resumed if they can be. */
 async function heal(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
   fixture.note('everything heals')
-  if (fixture.isStopping || fixture.process.killed) fixture.kill()
-  fixture.process.planCrash({ at: Number.POSITIVE_INFINITY, side: 'before' })
+  restartEnded(fixture)
+  for (const { process } of fixture.nodes.all) process.planCrash({ at: Number.POSITIVE_INFINITY, side: 'before' })
+  fixture.nodes.areCutOff = false
   Object.assign(fixture.localFaults, soundDisk)
   Object.assign(fixture.networkFaults, soundNetwork)
   fixture.slow()
@@ -150,7 +151,7 @@ async function adoptRewoundGroups(fixture: SimulationFixture): Promise<void> {
 
 async function stopped(fixture: SimulationFixture): Promise<void> {
   let isStopped = false
-  const stopping = fixture.engine.stop().then(() => {
+  const stopping = Promise.all(fixture.nodes.all.map(({ engine }) => engine.stop())).then(() => {
     isStopped = true
   })
   for (let waited = 0; !isStopped; waited++) {

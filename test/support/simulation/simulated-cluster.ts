@@ -231,7 +231,9 @@ export class SimulatedCluster extends FakeCluster {
     const records = [...durable.links()].flatMap(({ linkId }) => durable.groupOffsets(linkId, groupId))
     const own = records.filter(record => placeText(record) === place)
     demand(
-      own.some(({ offset }) => offset === written.offset),
+      own.some(({ offset }) => offset === written.offset) ||
+        (this.#witness.nowMs - this.#witness.newTermMs < raceMs &&
+          this.#witness.recentlyMeant(groupId, place).includes(written.offset)),
       () => `${what()} is written before it is durable that the link writes it`,
     )
     // A value that a link meant to write is its own, whoever wrote it again; one that it could not have seen is no

@@ -28,7 +28,6 @@ export class SimulatedProcess extends CrashingProcess {
   readonly random: Random
   readonly startedMs: number
   readonly #faults: LocalFaults
-  #deposed = false
 
   constructor(options: { clock: ManualClock; random: Random; faults: LocalFaults }) {
     super()
@@ -38,14 +37,8 @@ export class SimulatedProcess extends CrashingProcess {
     this.#faults = options.faults
   }
 
-  /** Another process took over the state topic and leads the logs; what this one has begun elsewhere still happens. */
-  depose(): void {
-    this.#deposed = true
-  }
-
   override async effect<T>(name: string, happen: () => T): Promise<T> {
     await this.pass()
-    if (this.#deposed && !unfenced.has(name)) throw new NotLinkCoordinator(`simulated: ${name} of a deposed process`)
     if (this.random() < this.#faults.failureRate) throw new Error(`simulated: ${name} failed`)
     // Whoever is killed at this very moment must not learn of anything.
     const result = await super
@@ -62,14 +55,26 @@ export class SimulatedProcess extends CrashingProcess {
   }
 }
 
-/** What no leader epoch protects from a process that was the link coordinator a moment ago. */
-const unfenced: ReadonlySet<string> = new Set([
-  'commit group offsets',
-  'create ACLs',
-  'delete ACLs',
-  'alter topic configs',
-  'raise producer ids',
-])
+/** Refuses an effect unless its epoch, such as a leader epoch, is defined and the same as when it was requested. */
+export class FencedProcess extends CrashingProcess {
+  readonly #process: SimulatedProcess
+  readonly #epochOf: (effect: string) => number | undefined
+
+  constructor(process: SimulatedProcess, epochOf: (effect: string) => number | undefined) {
+    super()
+    this.#process = process
+    this.#epochOf = epochOf
+  }
+
+  override effect<T>(name: string, happen: () => T): Promise<T> {
+    const epoch = this.#epochOf(name)
+    return this.#process.effect(name, () => {
+      if (epoch === undefined || epoch !== this.#epochOf(name))
+        throw new NotLinkCoordinator(`simulated: ${name} is fenced`)
+      return happen()
+    })
+  }
+}
 
 const forever = () => new Promise<never>(() => {})
 

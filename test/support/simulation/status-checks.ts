@@ -8,6 +8,8 @@ import type { SimulationFixture } from './fixture.ts'
 const healthyMs = 30_000
 /** From the source's response until its append has ended, on the worst of disks. The lag changes only then. */
 const appendMs = { sound: 250, bad: 10_000 }
+/** The coordinator shows the report of another node for this long. */
+const reportMs = 10_000
 /** A SYNCED offset was read at most this long ago: two periods, and an allowance for the rounds. */
 const syncedMs = 17_000
 
@@ -52,7 +54,7 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
     if (!logs[partition] && nowMs - (model.describedMs.get(theirs) ?? nowMs) < healthyMs) continue
     const end = logs[partition]?.logEndOffset ?? 0
     const holds = (ageMs: number): boolean => {
-      const sinceMs = nowMs - ageMs
+      const sinceMs = nowMs - ageMs - (view.lags[partition]?.isLedHere ? 0 : reportMs)
       const marginMs = sinceMs < witness.slowUntilMs ? appendMs.bad : appendMs.sound
       return theirs.samplesSince(sinceMs - marginMs).some(({ keptEnd }) => keptEnd <= end)
     }
@@ -60,8 +62,11 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
     const untrue = (claim: string) => `${source.name}-${partition} ${claim} at ${end} of ${theirs.highWatermark}`
     if (isHealthy && !holds(healthyMs)) yield untrue('is HEALTHY')
     if (lagMs !== null && !holds(lagMs)) yield untrue(`reports a lag of ${lagMs} ms`)
-    // The lag in records is that of the last response, which this process must have received itself.
-    const ageMs = lastFetchTimeMs === null ? nowMs - fixture.process.startedMs : clock.nowMs() - lastFetchTimeMs
+    // The lag in records is that of the last response, which the leader's process must have received itself.
+    const ageMs =
+      lastFetchTimeMs === null
+        ? nowMs - fixture.nodes.leaderOf(record.topicId, partition).process.startedMs
+        : clock.nowMs() - lastFetchTimeMs
     if (lag === 0 && !holds(ageMs)) yield untrue('reports a lag of 0')
   }
 }

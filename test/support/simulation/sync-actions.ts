@@ -78,10 +78,10 @@ const sourceActions: readonly Action[] = [
 ]
 
 export async function adoptGroup(fixture: SimulationFixture, link: string, group: string): Promise<void> {
-  const { process } = fixture
+  const { term } = fixture.nodes
   const responded = fixture.cluster.adopt(group, topic => linkOf(topic) === link)
   await fixture.request(`adopt ${group}`, fixture.engine.adoptGroup(link, group), () => responded(true))
-  if (process === fixture.process) responded(false)
+  if (term === fixture.nodes.term) responded(false)
 }
 
 const localActions: readonly Action[] = [

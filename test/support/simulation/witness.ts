@@ -29,6 +29,8 @@ export class Witness {
   readonly leftAcls = new Set<string>()
   /** A deposed process still writes until then: groups and configs know no leader epochs. */
   zombieUntilMs = -1
+  /** When the link coordinator last changed. The requests of its predecessor can arrive afterwards. */
+  newTermMs = Number.NEGATIVE_INFINITY
   /** Disks or network were slow until then. */
   slowUntilMs = 0
   /** A link says that it creates an ACL. */

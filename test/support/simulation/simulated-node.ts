@@ -1,0 +1,143 @@
+/** One incarnation of a node: its engine, and the ports through which that reaches the simulated world. */
+import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
+import { silentLogger } from '../../../src/core/logger.ts'
+import type { Uuid } from '../../../src/core/uuid.ts'
+import { type ClusterNodes, type NodeEngine, NodeUnreachable } from '../../../src/link/api/node-api.ts'
+import { Engine } from '../../../src/link/engine.ts'
+import { FakeMirrorLog } from '../../../src/link/fakes/fake-mirror-log.ts'
+import type { DestinationAdapter } from '../../../src/link/ports/index.ts'
+import { withDeadline } from '../../../src/link/state/deadline.ts'
+import type { SimulationFixture } from './fixture.ts'
+import { FencedProcess, SimulatedProcess } from './simulated-process.ts'
+import { simulatedSources } from './simulated-source.ts'
+import { SharedStateLog, SimulatedStateLog } from './simulated-state-log.ts'
+
+/** What no leader epoch protects from a process that was the link coordinator a moment ago. */
+const unfenced: ReadonlySet<string> = new Set([
+  'commit group offsets',
+  'create ACLs',
+  'delete ACLs',
+  'alter topic configs',
+  'raise producer ids',
+])
+
+export class SimulatedNode {
+  readonly id: number
+  readonly process: SimulatedProcess
+  /** The effects that only the link coordinator may have. */
+  readonly asCoordinator: FencedProcess
+  readonly stateLog: SimulatedStateLog
+  readonly statusLog: SimulatedStateLog
+  readonly engine: Engine
+  readonly topicListeners = new Set<() => void>()
+  isStopping = false
+  readonly #fixture: SimulationFixture
+
+  constructor(id: number, fixture: SimulationFixture) {
+    this.id = id
+    this.#fixture = fixture
+    const { clock, localFaults, networkFaults: faults, nodes } = fixture
+    const random = seededRandom(fixture.seed * 1000 + nodes.incarnations)
+    const process = new SimulatedProcess({ clock, random, faults: localFaults })
+    this.process = process
+    this.asCoordinator = new FencedProcess(process, name => (unfenced.has(name) ? 0 : this.term))
+    const isShared = fixture.has('secondNode')
+    this.stateLog = new (isShared ? SharedStateLog : SimulatedStateLog)(nodes.stateTopic, this)
+    this.statusLog = new SimulatedStateLog(nodes.statusTopic, this)
+    const sourceAt = (address: string) => (address.startsWith('east') ? fixture.east : fixture.source)
+    this.engine = new Engine({
+      stateLog: this.stateLog,
+      statusLog: this.statusLog,
+      destination: this.#destination(),
+      ...(isShared && { nodes: this.#otherNodes() }),
+      sources: simulatedSources({ process, faults, hasLateAcls: fixture.has('lateAcls') }, sourceAt),
+      openSchemaSync: fixture.registries.opener(this.asCoordinator),
+      clock: process.clock,
+      random,
+      logger: silentLogger,
+    })
+  }
+
+  /** Undefined unless this process is the link coordinator. */
+  get term(): number | undefined {
+    const { coordinator, term } = this.#fixture.nodes
+    return coordinator === this ? term : undefined
+  }
+
+  get other(): SimulatedNode | undefined {
+    return this.#fixture.nodes.all.find(({ id }) => id !== this.id)
+  }
+
+  readonly leads = (topicId: Uuid, partition: number): boolean =>
+    this.#fixture.nodes.leaderOf(topicId, partition).id === this.id
+
+  #destination(): DestinationAdapter {
+    const { cluster, nodes } = this.#fixture
+    const adapter = cluster.destination(this.asCoordinator)
+    const open = async (topicId: Uuid, partition: number) => {
+      const log = cluster.topics.get(topicId)?.logs[partition]
+      if (!log) throw new Error(`partition ${partition} of ${topicId} is not open here`)
+      const epoch = () => (nodes.leaderOf(topicId, partition) === this ? log.leaderEpoch : undefined)
+      return new FakeMirrorLog(log, new FencedProcess(this.process, epoch))
+    }
+    const truncate = async (topicId: Uuid, partition: number, offset: number) => {
+      const log = await open(topicId, partition)
+      await log.truncateTo(offset)
+      await log.flush()
+    }
+    const onTopicsChanged = (listener: () => void) => {
+      this.topicListeners.add(listener)
+      return () => this.topicListeners.delete(listener)
+    }
+    const unsubscribe = adapter.onTopicsChanged(() => (this.process.killed ? unsubscribe() : this.onTopicsChanged()))
+    adapter.handOver.deposeOtherNodes = topicId =>
+      this.asCoordinator.effect('depose other nodes', () => {
+        this.count('deposedLeaders')
+        for (const log of cluster.topics.get(topicId)?.logs ?? []) nodes.elect(log, this.id)
+      })
+    const appender = { ...adapter.appender, tracksLeaderEpochs: this.#fixture.has('secondNode'), open, truncate }
+    return Object.assign(adapter, { appender, leads: this.leads, onTopicsChanged })
+  }
+
+  count(name: string): void {
+    this.#fixture.count(name)
+  }
+
+  onTopicsChanged(): void {
+    if (this.stateLog instanceof SharedStateLog) this.stateLog.onLeadersChanged()
+    for (const listener of this.topicListeners) listener()
+  }
+
+  #otherNodes(): ClusterNodes {
+    const { cluster, nodes } = this.#fixture
+    const { process } = this
+    let isClosed = false
+    const call = async <T>(request: (service: NodeEngine) => Promise<T>): Promise<T> => {
+      await process.pass()
+      const { other } = this
+      if (isClosed || nodes.areCutOff || !other || other.process.killed || this.term === undefined)
+        throw new NodeUnreachable('simulated: the other node does not respond')
+      return await withDeadline(process.clock, 10_000, () => request(other.engine.nodeService)).finally(() =>
+        process.pass(),
+      )
+    }
+    const engine: NodeEngine = {
+      stopFetching: (...given) => call(service => service.stopFetching(...given)),
+      holdFetching: (...given) => call(service => service.holdFetching(...given)),
+      releaseFetching: (...given) => call(service => service.releaseFetching(...given)),
+      drainForwarding: (...given) => call(service => service.drainForwarding(...given)),
+      reports: () => call(service => service.reports()),
+    }
+    const otherId = 1 - this.id
+    return {
+      leading: topicId =>
+        cluster.topics.get(topicId)?.logs.some((_, partition) => !this.leads(topicId, partition)) ? [otherId] : [],
+      all: () => [otherId],
+      older: async () => [],
+      engine: () => engine,
+      close: () => {
+        isClosed = true
+      },
+    }
+  }
+}
