@@ -16,12 +16,14 @@ import { appendBatches } from '../partition/append-batches.ts'
 import type { PartitionMetrics } from '../partition/partition-metrics.ts'
 import type { RepairParts } from '../partition/repairs.ts'
 import type { VerifiedBatches } from '../partition/verify-batches.ts'
+import { AuditPace } from './audit-pace.ts'
 import type { AuditQueue } from './audit-queue.ts'
 import { BackgroundAudit } from './background-audit.ts'
 import { type Compaction, compactionOf, stricterOf } from './compaction.ts'
 import { fillGap, fillGaps, type PendingRepairs } from './fill-gaps.ts'
 import { type AuditRequest, type AuditResult, auditGaps, lastTimestamp } from './gap-audit.ts'
 import { GapCheckpoint } from './gap-checkpoint.ts'
+import { type Coverage, mayHaveExpired, resumedCoverage, withMarkersChecked } from './gap-coverage.ts'
 import {
   abortedMessage,
   deletedKeysMessage,
@@ -44,46 +46,34 @@ export interface GapGuardOptions extends RepairParts {
   readonly logger: Logger
 }
 
-/** Repeated audits may read this much more than is mirrored. Otherwise catching up would take quadratic time. */
-const creditBytesMax = 4 * 1024 * 1024
-/**
- * The audits per catch-up that may run without credit when an expected tombstone is gone. Later there may be no gap to
- * repair it in.
- */
-const urgentAuditsMax = 3
 /** A topic that is not compacted now may have been. Its keys are checked only if that is cheap. */
 const uncompactedOffsetsMax = 1_000_000
 const configAgeMsMax = 1000
-/** How long a partition waits for audits that a live source outruns, before it checks its keys in the background. */
-const outrunMsMax = 2000
-/** Such audits add up unless they are this far apart. */
-const outrunMemoryMs = 60_000
+
+/**
+ * `owed`: a gap was passed without a check of the keys, for lack of credit or because the source outruns audits. It
+ * outlasts an interruption.
+ */
+type KeyCheck = 'done' | 'owed'
+
+/** `of-other-replica`: it was measured at a replica that is no longer read, and that may itself have been behind. */
+type LagEvidence = 'valid' | 'of-other-replica'
 
 export class GapGuard {
   readonly #options: GapGuardOptions
   readonly #checkpoint: GapCheckpoint
+  readonly #pace = new AuditPace()
+  #coverage: Coverage = { kind: 'interrupted' }
+  #keys: KeyCheck = 'done'
+  #lag: LagEvidence = 'valid'
+  /** Set while the keys are checked without holding up the partition. */
+  #background: BackgroundAudit | undefined
   #pending: PendingRepairs = { aborts: [], keys: [], timestamp: 0n }
   /** Offsets of markers and tombstones that the last audit saw ahead, descending. They may expire at any time. */
   #expected: number[] = []
-  /** When the mirror last had everything or was audited. Nothing else expires within delete.retention.ms of that. */
-  #safeAtMs = Number.NEGATIVE_INFINITY
-  #creditBytes = creditBytesMax
-  #urgentAudits = 0
-  /** A gap was passed without a check of the keys, for lack of credit or because the source outruns audits. */
-  #owesKeys = false
   /** Deleted keys that were reported and have no room. */
   #unrepaired = 0
   #last: Pick<FetchedBatches, 'replica' | 'leaderEpoch' | 'isFromLeader' | 'highWatermark'> | undefined
-  /** `unknown` until the checkpoint is read. `covered` if it has replaced an audit, until the markers are checked. */
-  #interruption: 'unknown' | 'covered' | undefined
-  /** The lag was measured at a follower that is no longer read, and that may itself have been behind. */
-  #distrustsLag = false
-  /** The audit of the last response, if it took long enough for tombstones to expire. */
-  #slowAudit: { readonly durationMs: number; readonly highWatermark: number } | undefined
-  #outrunMs = 0
-  #outrunAtMs = Number.NEGATIVE_INFINITY
-  /** Set while the keys are checked without holding up the partition. */
-  #background: BackgroundAudit | undefined
   #sourceCompaction: { readonly value: Compaction; readonly atMs: number } | undefined
 
   constructor(options: GapGuardOptions) {
@@ -98,19 +88,14 @@ export class GapGuard {
   reset(): void {
     this.#pending = { aborts: [], keys: [], timestamp: 0n }
     this.#expected = []
-    this.#renew(Number.NEGATIVE_INFINITY)
-    this.#interruption = 'unknown'
+    this.#coverage = { kind: 'interrupted' }
+    this.#pace.reset()
     this.#background?.stop()
     this.#background = undefined
-    this.#slowAudit = undefined
-    this.#outrunMs = 0
   }
 
-  #renew(safeAtMs: number): void {
-    this.#safeAtMs = safeAtMs
-    this.#creditBytes = creditBytesMax
-    this.#urgentAudits = 0
-    this.#interruption = undefined
+  get #hasPendingRepairs(): boolean {
+    return this.#pending.aborts.length + this.#pending.keys.length > 0
   }
 
   /** The batches to append for a response. Rejects with NoRoomForMarkers, or if the source cannot be read. */
@@ -121,9 +106,10 @@ export class GapGuard {
     await this.#follow(response, logEndOffset)
     let records = response.records.subarray(0, verified.bytes)
     const isCaughtUp = verified.nextOffset >= response.highWatermark
-    if (await this.#background?.conclude(records)) this.#owesKeys = false
-    if (this.#owesKeys) this.#background?.start(signal => this.#auditInBackground(response, signal), { isSourceIdle })
-    const isOwed = this.#owesKeys && isCaughtUp && !this.#background
+    if (await this.#background?.conclude(records)) this.#keys = 'done'
+    if (this.#keys === 'owed')
+      this.#background?.start(signal => this.#auditInBackground(response, signal), { isSourceIdle })
+    const isOwed = this.#keys === 'owed' && isCaughtUp && !this.#background
     const isMissing = this.#missesExpected(records, verified)
     const keep = () => {
       records = Buffer.from(records)
@@ -132,22 +118,21 @@ export class GapGuard {
     }
     if (logStartOffset === logEndOffset && log.openTransactions().length === 0) {
       this.reset()
-      this.#renew(response.receivedMs)
-      this.#owesKeys = false
+      this.#coverage = { kind: 'verified', sinceMs: response.receivedMs }
+      this.#keys = 'done'
     } else if (isOwed || isMissing || (verified.hasGaps && (await this.#isExposed(response)))) {
-      const isUrgent = isMissing && this.#urgentAudits++ < urgentAuditsMax
-      await this.#audit(keep(), response, !this.#background && (isCaughtUp || isUrgent || this.#creditBytes > 0))
-    } else if (verified.hasGaps && this.#interruption === 'covered' && log.openTransactions().length > 0) {
+      const isUrgent = isMissing && this.#pace.takeUrgentAudit()
+      await this.#audit(keep(), response, !this.#background && (isCaughtUp || isUrgent || this.#pace.hasCredit))
+    } else if (verified.hasGaps && this.#coverage.kind === 'checkpoint' && log.openTransactions().length > 0) {
       // Markers are cheap to check. A lost one proves that delete.retention.ms was lower for a while.
       await this.#compare(keep(), response, false)
       if (this.#pending.aborts.length > 0) await this.#audit(records, response, true)
-      this.#interruption = undefined
+      this.#coverage = withMarkersChecked(this.#coverage)
     }
-    this.#creditBytes = Math.min(creditBytesMax, this.#creditBytes + verified.bytes)
-    if (isCaughtUp) this.#renew(response.receivedMs)
-    if (isCaughtUp) this.#distrustsLag = false
+    this.#pace.onMirrored(verified.bytes)
+    if (isCaughtUp) this.#onCaughtUp(response.receivedMs)
     await this.#store(response, { isCaughtUp, offset: verified.nextOffset })
-    const isPending = this.#pending.aborts.length + this.#pending.keys.length > 0
+    const isPending = this.#hasPendingRepairs
     // Placeholders are no offset gaps, but the audit has counted them as room for its repairs.
     if (!verified.hasGaps && !isPending) return { records, isRepaired: false }
     const filled = isPending ? fillGaps(records, logEndOffset, this.#pending) : records
@@ -155,32 +140,30 @@ export class GapGuard {
     return { records: repaired, isRepaired: repaired !== records }
   }
 
+  #onCaughtUp(sinceMs: number): void {
+    this.#coverage = { kind: 'verified', sinceMs }
+    this.#lag = 'valid'
+    this.#pace.onCaughtUp()
+  }
+
   /** Notes where the response came from, and takes up what was stored before an interruption. */
   async #follow(response: FetchedBatches, logEndOffset: number): Promise<void> {
-    const { replica, leaderEpoch, isFromLeader, highWatermark, receivedMs } = response
+    const { replica, leaderEpoch, isFromLeader, highWatermark } = response
     const last = this.#last
     // Each replica of the source is compacted on its own.
     if (leaderEpoch !== last?.leaderEpoch || replica !== last.replica) this.reset()
     const hasLeftFollower = last && !last.isFromLeader && last.replica !== replica
-    this.#distrustsLag ||= hasLeftFollower || this.#checkpoint.isOfOtherReplica(response)
+    if (hasLeftFollower || this.#checkpoint.isOfOtherReplica(response)) this.#lag = 'of-other-replica'
     this.#last = { replica, leaderEpoch, isFromLeader, highWatermark }
     await this.#checkpoint.validate(response, logEndOffset)
     const unchecked = this.#checkpoint.uncheckedReplica
     if (unchecked !== undefined && unchecked !== replica)
       await this.#options.report('lost_tombstone', otherReplicaMessage(unchecked, replica))
-    if (this.#interruption === 'unknown') {
-      const safeAtMs = this.#checkpoint.safeAtMs()
-      this.#safeAtMs = safeAtMs ?? this.#safeAtMs
-      this.#interruption = safeAtMs === undefined ? undefined : 'covered'
-      this.#owesKeys ||= unchecked !== undefined
+    if (this.#coverage.kind === 'interrupted') {
+      this.#coverage = resumedCoverage(this.#checkpoint.safeAtMs())
+      if (unchecked !== undefined) this.#keys = 'owed'
     }
-    const slow = this.#slowAudit
-    this.#slowAudit = undefined
-    if (!slow || highWatermark <= slow.highWatermark) return
-    this.#outrunMs =
-      slow.durationMs + (receivedMs - slow.durationMs - this.#outrunAtMs < outrunMemoryMs ? this.#outrunMs : 0)
-    this.#outrunAtMs = receivedMs
-    if (this.#outrunMs >= outrunMsMax) this.#background ??= new BackgroundAudit(this.#options)
+    if (this.#pace.onResponse(response)) this.#background ??= new BackgroundAudit(this.#options)
   }
 
   /** A gap may be passed only after the stored state stops claiming that it is checked. */
@@ -189,14 +172,15 @@ export class GapGuard {
     { isCaughtUp, offset }: { isCaughtUp: boolean; offset: number },
   ): Promise<void> {
     const { copies, compaction } = this.#options
-    if (this.#owesKeys) return await this.#checkpoint.saveUnchecked(response.replica)
-    const isPending = this.#pending.aborts.length + this.#pending.keys.length > 0
-    if (isPending || this.#checkpoint.uncheckedReplica !== undefined) return await this.#checkpoint.revoke()
+    const coverage = this.#coverage
+    if (this.#keys === 'owed') return await this.#checkpoint.saveUnchecked(response.replica)
+    if (this.#hasPendingRepairs || this.#checkpoint.uncheckedReplica !== undefined)
+      return await this.#checkpoint.revoke()
     const { logStartOffset, logEndOffset } = copies.log.state()
-    if (logStartOffset === logEndOffset || this.#expected.length > 0 || !Number.isFinite(this.#safeAtMs)) return
+    if (logStartOffset === logEndOffset || this.#expected.length > 0 || !('sinceMs' in coverage)) return
     // Whatever the leader lacked then is new on every replica. A follower may have been behind.
     const replica = isCaughtUp && response.isFromLeader ? ANY_REPLICA : response.replica
-    this.#checkpoint.offer({ atMs: this.#safeAtMs, offset, replica, leaderEpoch: response.leaderEpoch }, compaction())
+    this.#checkpoint.offer({ atMs: coverage.sinceMs, offset, replica, leaderEpoch: response.leaderEpoch }, compaction())
   }
 
   /** Aborts the transactions that may have ended between the mirror's log end and `next`, which the source deleted. */
@@ -232,7 +216,8 @@ export class GapGuard {
   }
 
   async #isExposed({ receivedMs }: FetchedBatches): Promise<boolean> {
-    return 2 * (receivedMs - this.#safeAtMs) >= (await this.#compaction()).deleteRetentionMs
+    const { deleteRetentionMs } = await this.#compaction()
+    return mayHaveExpired(this.#coverage, receivedMs, deleteRetentionMs)
   }
 
   async #compaction(): Promise<Compaction> {
@@ -250,8 +235,8 @@ export class GapGuard {
 
   /** Compares the mirror with the source before a gap is passed. Without `withKeys`, the keys are checked later. */
   async #audit(fetched: Buffer, response: FetchedBatches, withKeys: boolean): Promise<void> {
-    this.#owesKeys = true
-    this.#interruption = undefined
+    this.#keys = 'owed'
+    this.#coverage = withMarkersChecked(this.#coverage)
     try {
       if (withKeys) return await this.#compare(fetched, response, true)
     } catch (error) {
@@ -277,11 +262,12 @@ export class GapGuard {
     this.#pending = { aborts: [...markers.aborts], keys: await this.#reportKeys(result), timestamp }
     this.#expected = [...markers.reliesOn, ...(tombstones?.reliesOn ?? this.#expected)].sort((a, b) => b - a)
     if (!withKeys) return
-    this.#creditBytes -= scan.sourceBytes
-    this.#safeAtMs = receivedMs
-    this.#owesKeys = false
+    this.#pace.onAudited(scan.sourceBytes)
+    this.#coverage = { kind: 'verified', sinceMs: receivedMs }
+    this.#keys = 'done'
     const durationMs = clock.monotonicMs() - receivedMs
-    if (2 * durationMs >= (await this.#compaction()).deleteRetentionMs) this.#slowAudit = { durationMs, highWatermark }
+    if (2 * durationMs >= (await this.#compaction()).deleteRetentionMs)
+      this.#pace.onSlowAudit({ durationMs, highWatermark })
   }
 
   #auditInBackground(response: FetchedBatches, signal: AbortSignal): Promise<AuditResult> {
@@ -302,12 +288,12 @@ export class GapGuard {
     const { metrics, clock, sourceTopicId } = this.#options
     const { isCompacted, deleteRetentionMs } = await this.#compaction()
     const nowMs = clock.monotonicMs()
-    const lagMs = this.#distrustsLag ? null : metrics.lagsAt(nowMs).lagMs
+    const lagMs = this.#lag === 'valid' ? metrics.lagsAt(nowMs).lagMs : null
     return {
       origin: { topicId: sourceTopicId, leaderEpoch, logStartOffset },
       keys: withKeys ? this.#keysToCheck(isCompacted) : 'none',
       deleteRetentionMs,
-      lagMs: this.#interruption === 'covered' ? nowMs - this.#safeAtMs : lagMs,
+      lagMs: this.#coverage.kind === 'checkpoint' ? nowMs - this.#coverage.sinceMs : lagMs,
       nowMs: clock.nowMs(),
     }
   }
