@@ -10,8 +10,8 @@ import type { FakeSourcePartition } from '../fakes/fake-source-partition.ts'
 const hourMs = 3_600_000
 
 /** A mirror that has been running for a while, and whose log is on disk. Record timestamps are of no help. */
-async function running(t: TestContext, mirrored: readonly Buffer[], deleteRetentionMs = hourMs) {
-  const mirror = await paused(t, mirrored, { deleteRetentionMs })
+async function running(t: TestContext, mirrored: readonly Buffer[], deleteRetentionMs = hourMs, link = {}) {
+  const mirror = await paused(t, mirrored, { deleteRetentionMs, link })
   await mirror.resume(mirrored)
   await mirror.fixture.clock.advance(6000)
   await mirror.fixture.mirrorAll()
@@ -52,6 +52,21 @@ for (const [name, interrupt] of Object.entries(interruptions)) {
     equal(contents(), '0:a=1 1:b=1 2:a= 3:c=1')
   })
 }
+
+test('an offset gap waits while DescribeConfigs times out, because the source may keep tombstones more briefly', async t => {
+  const link = { 'topic.config.sync.include': 'retention.ms' }
+  const { fixture, source, contents } = await running(t, [old(0, 'a'), old(1, 'b')], 20_000, link)
+  await fixture.clock.advance(10_000)
+  await fixture.start()
+  source.batches.shift()
+  source.append(data(3, 'c=1'))
+  fixture.source.requestFailure = { failure: 'timeout', message: 'no response' }
+  await fixture.mirrorAll()
+  fixture.source.requestFailure = undefined
+  await fixture.clock.advance(2000)
+  await fixture.mirrorAll()
+  equal(contents(), '0:a=1 1:b=1 2:a= 3:c=1')
+})
 
 test('a lost marker after a short restart is replaced, and has the keys checked', async t => {
   const { fixture, source, contents } = await running(t, [data(0, 'a=1'), data(1, 'b=1', by(7))])

@@ -10,7 +10,7 @@ import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { recordsIn } from '../../../protocol/batches/records-of.ts'
-import { type FetchedBatches, SourceError } from '../../ports/index.ts'
+import { type FetchedBatches, SourceError, type SourceFailure } from '../../ports/index.ts'
 import { ANY_REPLICA } from '../../state/records/source-epochs-record.ts'
 import { appendBatches } from '../partition/append-batches.ts'
 import type { PartitionMetrics } from '../partition/partition-metrics.ts'
@@ -49,6 +49,7 @@ export interface GapGuardOptions extends RepairParts {
 /** A topic that is not compacted now may have been. Its keys are checked only if that is cheap. */
 const uncompactedOffsetsMax = 1_000_000
 const configAgeMsMax = 1000
+const transientFailures: ReadonlySet<SourceFailure> = new Set(['dns', 'tcp', 'timeout', 'retriable'])
 
 /**
  * `owed`: a gap was passed without a check of the keys, for lack of credit or because the source outruns audits. It
@@ -224,8 +225,9 @@ export class GapGuard {
     const { copies, compaction, clock } = this.#options
     if (!this.#sourceCompaction || clock.monotonicMs() - this.#sourceCompaction.atMs >= configAgeMsMax) {
       const configs = await copies.source.describeTopicConfigs([copies.sourceTopic], copies.signal).catch(error => {
-        // Mirroring does not depend on DescribeConfigs, which the source may deny or lack.
-        if (!(error instanceof SourceError)) throw error
+        // Mirroring does not depend on DescribeConfigs, which the source may deny or lack. After a transient error,
+        // the default would pass for the source's delete.retention.ms, and a gap could go unchecked.
+        if (!(error instanceof SourceError) || transientFailures.has(error.failure)) throw error
       })
       const value = compactionOf(key => configs?.get(copies.sourceTopic)?.get(key)?.value)
       this.#sourceCompaction = { value, atMs: clock.monotonicMs() }
