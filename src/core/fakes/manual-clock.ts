@@ -41,6 +41,13 @@ export class ManualClock implements Clock {
     this.#now = ms
   }
 
+  /** Time passes while the process is frozen. The timers that are overdue then fire at the next `advance`. */
+  skip(ms: number): void {
+    this.#now += ms
+    this.#monotonic += ms
+    for (const timer of this.#timers) timer.at = Math.max(timer.at, this.#monotonic)
+  }
+
   /** Moves both clocks by `ms`, firing what falls due; awaits between timers so that promise chains can run. */
   async advance(ms: number): Promise<void> {
     const end = this.#monotonic + ms

@@ -8,6 +8,7 @@ import type { SourceCluster } from '../ports/index.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
+import { expiryCheckPeriodMs, forgetExpiredGroups } from '../tasks/groups/expired-groups.ts'
 import { type GroupKind, groupKinds, kindOf } from '../tasks/groups/group-kinds.ts'
 import { syncGroupOffsets } from '../tasks/groups/group-offsets-sync.ts'
 import { keepGroupOffsets } from '../tasks/groups/group-offsets-upkeep.ts'
@@ -57,6 +58,7 @@ function rewindErrors(
 
 /** One round of the upkeep of synced offsets. It runs in every state of the link. */
 export function groupUpkeepRound(parts: Parts, link: GroupSyncingLink): SyncTaskOptions['work'] {
+  let checkedMs = parts.clock.monotonicMs()
   return async signal => {
     if (!link.configs.must('consumer.offset.sync.enable')) {
       link.groupStates.keepOnly(() => false)
@@ -66,7 +68,12 @@ export function groupUpkeepRound(parts: Parts, link: GroupSyncingLink): SyncTask
     const rounds = groupKinds.map(kind =>
       keepGroupOffsets({ ...groupsOf(parts, link, kind), signal }, mirrors, { checksAll: false }),
     )
-    return (await Promise.all(rounds)).flat()
+    const errors = (await Promise.all(rounds)).flat()
+    if (parts.clock.monotonicMs() - checkedMs >= expiryCheckPeriodMs) {
+      checkedMs = parts.clock.monotonicMs()
+      await forgetExpiredGroups({ ...parts, linkId: link.linkId, states: link.groupStates, signal })
+    }
+    return errors
   }
 }
 

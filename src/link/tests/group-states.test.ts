@@ -106,6 +106,20 @@ test('a group that is deleted at the source is not listed, and an outage does no
   deepEqual([states(fixture), here(fixture, 'billing')], [[], {}])
 })
 
+test('the record of a group that is deleted at the source lasts until its offsets expire here', async t => {
+  const fixture = await synced(t)
+  const lastRecordAfterAnHour = async () => {
+    fixture.clock.skip(3_600_000)
+    await round(fixture)
+    return fixture.cluster.stateRecords.findLast(({ key }) => key.includes('billing'))?.value
+  }
+  fixture.source.groups.delete('billing')
+  await round(fixture)
+  ok(await lastRecordAfterAnHour())
+  fixture.cluster.groups.delete('billing')
+  equal(await lastRecordAfterAnHour(), null)
+})
+
 test('commits for a deleted mirror are not applied to a new mirror of the same name', async t => {
   const fixture = await synced(t)
   await fixture.clock.advance(1)
