@@ -6,7 +6,7 @@ import { keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'journal' | 'changes' | 'destination' | 'admin' | 'logger' | 'runtime'
+  'desired' | 'journal' | 'changes' | 'destination' | 'admin' | 'topicConfigs' | 'logger' | 'runtime'
 >
 
 export async function forgetDeletedTopics(context: Context): Promise<void> {
@@ -22,6 +22,7 @@ export async function forgetDeletedTopics(context: Context): Promise<void> {
     await changes.transition({ linkId, mirrorTopic, topicId }, { event: 'delete', reason: 'its topic was deleted' })
     logger.info('removed a mirror whose topic was deleted', { topic: mirrorTopic })
   }
+  context.topicConfigs.forgetOthers()
   const epochs: StateRecord[] = []
   for (const topicId of [...desired.topicsWithEpochs()]) {
     if (destination.topicById(topicId)) continue
