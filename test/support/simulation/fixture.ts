@@ -46,10 +46,10 @@ export class SimulationFixture {
   /** What was done, for reports. */
   readonly trace: string[] = []
 
-  constructor(seed: number) {
+  constructor(seed: number, features?: ReadonlySet<Feature>) {
     this.seed = seed
     this.random = seededRandom(seed)
-    this.features = drawFeatures(this.random)
+    this.features = features ?? drawFeatures(this.random)
     this.witness = new Witness(this.clock, this.sources)
     this.witness.onChange = change => {
       if (change.kind === 'link') this.cutovers.onLink(change.record, this.witness.durable)

@@ -33,6 +33,8 @@ interface ClientOffset {
 type LogBounds = ReadonlyMap<string, { readonly from: number; readonly to: number }>
 
 export class SimulatedCluster extends FakeCluster {
+  /** When a link last committed for each group. Offsets expire from then on. */
+  readonly committedMs = new Map<string, number>()
   readonly #witness: Witness
   /** Offsets that clients of this cluster committed last, by group and place. */
   readonly #byClients = new Map<string, ClientOffset>()
@@ -97,6 +99,7 @@ export class SimulatedCluster extends FakeCluster {
   override commit(groupId: string, offsets: readonly GroupOffset[]): GroupCommit {
     const before = new Map(this.groups.get(groupId)?.offsets)
     const outcome = super.commit(groupId, offsets)
+    if (outcome.kind === 'committed') this.committedMs.set(groupId, this.#witness.nowMs)
     if (outcome.kind === 'committed')
       for (const offset of offsets) this.#judgeOffset(groupId, offset, before.get(placeText(offset))?.offset)
     return outcome

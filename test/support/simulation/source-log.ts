@@ -25,6 +25,8 @@ export interface NewBatch {
   readonly kind: 'plain' | 'idempotent' | 'transactional' | 'abort' | 'commit'
   /** Makes the content unique. */
   readonly serial: number
+  /** By default, one of a few. */
+  readonly producerId?: bigint
 }
 
 export interface Sample {
@@ -125,7 +127,7 @@ export class SourceLog {
   }
 
   /** A marker ends the oldest open transaction, if there is one. */
-  append({ count, gap, kind, serial }: NewBatch): void {
+  append({ count, gap, kind, serial, producerId: id }: NewBatch): void {
     const { compaction, leaderEpoch } = this
     const baseOffset = this.logEndOffset + gap
     // The serial number makes the markers of different histories differ.
@@ -137,7 +139,7 @@ export class SourceLog {
       return
     }
     const transactional = kind === 'transactional'
-    const producerId = transactional ? transactionalProducer + BigInt(serial % 2) : BigInt(serial % 5)
+    const producerId = id ?? (transactional ? transactionalProducer + BigInt(serial % 2) : BigInt(serial % 5))
     const producer = kind === 'plain' ? {} : { producerId, producerEpoch: 0, baseSequence: 0, transactional }
     const records = Array.from({ length: count }, (_, offsetDelta) => ({
       offsetDelta,
