@@ -5,7 +5,7 @@
 import { type Action, needing } from './action.ts'
 import { openTransactionsOf } from './consumer-view.ts'
 import { cutoverActions } from './cutovers.ts'
-import { type SimulationFixture, soundNetwork } from './fixture.ts'
+import type { SimulationFixture } from './fixture.ts'
 import { sourceTopicNames } from './link-names.ts'
 import { operatorActions } from './operator-actions.ts'
 import type { Promises } from './promises.ts'
@@ -13,6 +13,7 @@ import { schemaActions } from './schemas.ts'
 import { soundDisk } from './simulated-process.ts'
 import type { SourceLog } from './source-log.ts'
 import { syncActions } from './sync-actions.ts'
+import { soundNetwork } from './world.ts'
 
 const onSomeLog = (
   name: string,
@@ -217,9 +218,9 @@ const localActions: readonly Action[] = [
     needs: 'secondNode',
     weight: 4,
     act: fixture => {
-      fixture.nodes.areCutOff = fixture.random() < 0.35
+      fixture.areNodesCutOff = fixture.random() < 0.35
       fixture.slow()
-      fixture.note(`the nodes are cut off from each other: ${fixture.nodes.areCutOff}`)
+      fixture.note(`the nodes are cut off from each other: ${fixture.areNodesCutOff}`)
     },
   },
   {
@@ -270,7 +271,6 @@ export function restartEnded({ nodes }: SimulationFixture): boolean {
 export function actAtRandom(fixture: SimulationFixture, promises: Promises): void {
   if (restartEnded(fixture)) return
   chosen(fixture, actions).act(fixture, promises)
-  fixture.producers.produce()
   if (fixture.random() < 0.4) chosen(fixture, syncActions).act(fixture, promises)
 }
 

@@ -10,10 +10,12 @@ import type { MirrorRecord } from '../../../src/link/state/records/mirror-record
 import { decodeStateRecord } from '../../../src/link/state/records/record-codec.ts'
 import { type BatchHeader, isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { isForwardedProducerId } from '../../../src/protocol/batches/forwarded-producer-id.ts'
+import { CutoverWatch } from './cutovers.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf } from './link-names.ts'
 import { comparison, historyText, isFounded, livenessProblems } from './liveness.ts'
 import { type LostRange, prefixProblem } from './prefix.ts'
+import { Producers } from './producers.ts'
 import type { Promises } from './promises.ts'
 import { publishedDifference } from './published.ts'
 import { convergenceProblems, type MirroredPartition, recordProblems, transactionProblems } from './reader-checks.ts'
@@ -38,6 +40,8 @@ function demandNone(problems: Iterable<string>): void {
 }
 
 export class Checks {
+  readonly cutovers: CutoverWatch
+  readonly producers: Producers
   readonly #fixture: SimulationFixture
   readonly #promises: Promises
   /** What is durable, by our own reading of the records. */
@@ -54,6 +58,8 @@ export class Checks {
   constructor(fixture: SimulationFixture, promises: Promises) {
     this.#fixture = fixture
     this.#promises = promises
+    this.cutovers = new CutoverWatch(fixture)
+    this.producers = new Producers(fixture, this.cutovers)
   }
 
   async afterStep(): Promise<void> {
@@ -71,8 +77,8 @@ export class Checks {
     for (const record of this.#durable.mirrors()) this.#checkMirror(record)
     for (const topic of cluster.topics.values()) this.#checkFence(topic)
     this.#checkPromises()
-    demandNone(this.#fixture.cutovers.problems())
-    demandNone(this.#fixture.producers.problems())
+    demandNone(this.cutovers.problems())
+    demandNone(this.producers.problems())
     demandNone(await statusProblems(this.#fixture))
   }
 
@@ -81,7 +87,7 @@ export class Checks {
     await this.afterStep()
     const difference = publishedDifference(this.#fixture.cluster.statusRecords, this.#durable)
     demand(difference === undefined, () => `what is published is not what the state says: ${difference}`)
-    demandNone(this.#fixture.cutovers.problemsAtEnd())
+    demandNone(this.cutovers.problemsAtEnd())
     demandNone(schemaProblems(this.#fixture))
     demandNone(livenessProblems(this.#fixture))
     demandNone(syncProblems(this.#fixture, this.#durable))
@@ -92,7 +98,7 @@ export class Checks {
         const isFollowing = record.state !== 'STOPPED' && record.failures.every(one => one.partition !== partition)
         if (isPromoted || isFollowing) this.#checkReaders(record, partition, convergenceProblems)
       }
-    demandNone(await this.#fixture.producers.problemsAtEnd())
+    demandNone(await this.producers.problemsAtEnd())
   }
 
   #noteIncidents({ history, topicId }: MirrorRecord): void {
@@ -188,7 +194,7 @@ export class Checks {
 
   #wasRequested(record: MirrorRecord): boolean {
     if (record.history.at(-1)?.event === 'caughtUp')
-      return [this.#promises, this.#fixture.cutovers].some(({ promoting }) => promoting.has(record.topicId))
+      return [this.#promises, this.cutovers].some(({ promoting }) => promoting.has(record.topicId))
     return (
       this.#promises.failingOver.has(record.topicId) || this.#durable.link(record.linkId)?.deletingSinceMs !== undefined
     )
@@ -258,7 +264,7 @@ export class Checks {
       const link = this.#durable.linkByName(linkOf(topic))
       const record = link && this.#durable.mirror(link.linkId, topic)
       // A cutover promotes its mirrors, and can withdraw a promote.
-      if (record && acknowledged !== 'stopped' && this.#fixture.cutovers.promoting.has(record.topicId)) continue
+      if (record && acknowledged !== 'stopped' && this.cutovers.promoting.has(record.topicId)) continue
       const right = {
         created: ['ACTIVE', 'FAILED'],
         promoted: ['PENDING_STOPPED', 'STOPPED', 'FAILED'],

@@ -41,12 +41,12 @@ export const cutoverActions: readonly Action[] = [
 ]
 
 /** Follows the remedy that a link reports for a block that an earlier mirror of the same name has left. */
-export function unblockMirrored(fixture: SimulationFixture): void {
+export function unblockMirrored(fixture: SimulationFixture, watch: CutoverWatch): void {
   const { durable } = fixture.witness
   for (const { name, linkId, cutover } of durable.links()) {
     const isMirrored = (topic: string) => ['ACTIVE', 'FAILED'].includes(durable.mirror(linkId, topic)?.state ?? '')
     const topics = cutover
-      ? blockedTopicsOf(cutover).filter(topic => fixture.cutovers.mayStayBlocked(topic) && isMirrored(topic))
+      ? blockedTopicsOf(cutover).filter(topic => watch.mayStayBlocked(topic) && isMirrored(topic))
       : []
     if (topics.length > 0)
       void fixture.request(`unblock ${topics}`, fixture.engine.cutovers.unblock(name, { topics, validateOnly: false }))
@@ -65,6 +65,11 @@ export class CutoverWatch {
 
   constructor(fixture: SimulationFixture) {
     this.#fixture = fixture
+    const { witness } = fixture
+    witness.onChange = change => {
+      if (change.kind === 'link') this.#onLink(change.record, witness.durable)
+      if (change.kind === 'mirror') this.#onMirror(change.record, witness.durable)
+    }
   }
 
   mayStayBlocked(topic: string): boolean {
@@ -76,8 +81,8 @@ export class CutoverWatch {
     return this.#everKept.has(topic)
   }
 
-  /** Call it when the record becomes durable, before `durable` has it. */
-  onLink({ linkId, name, cutover }: LinkRecord, durable: DesiredState): void {
+  /** `durable` does not have the record yet. */
+  #onLink({ linkId, name, cutover }: LinkRecord, durable: DesiredState): void {
     const before = durable.link(linkId)?.cutover
     if (!cutover || (cutover.state === before?.state && cutover.startTimeMs === before.startTimeMs)) return
     this.#fixture.note(`the cutover of ${name} is ${cutover.state} ${cutover.rollbackReason ?? ''}`)
@@ -91,7 +96,7 @@ export class CutoverWatch {
     }
   }
 
-  onMirror(record: MirrorRecord, durable: DesiredState): void {
+  #onMirror(record: MirrorRecord, durable: DesiredState): void {
     const cutover = durable.link(record.linkId)?.cutover
     const topic = cutover?.topics.find(({ mirrorTopic }) => mirrorTopic === record.mirrorTopic)
     if (!cutover || !topic) return

@@ -11,6 +11,7 @@ import type { MirrorRecord } from '../../../src/link/state/records/mirror-record
 import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
 import { forwardedProducerId, localProducerId } from '../../../src/protocol/batches/forwarded-producer-id.ts'
 import { ErrorCode } from '../../../src/protocol/errors.ts'
+import type { CutoverWatch } from './cutovers.ts'
 import type { SimulationFixture } from './fixture.ts'
 
 interface Producer {
@@ -32,11 +33,13 @@ const holdMs = 40_000
 
 export class Producers {
   readonly #fixture: SimulationFixture
+  readonly #cutovers: CutoverWatch
   readonly #producers = new Map<string, Producer>()
   readonly #checked = new Set<Uuid>()
   #calm: { readonly sinceMs: number; readonly restarts: number } | undefined
 
-  constructor(fixture: SimulationFixture) {
+  constructor(fixture: SimulationFixture, cutovers: CutoverWatch) {
+    this.#cutovers = cutovers
     this.#fixture = fixture
   }
 
@@ -104,7 +107,7 @@ export class Producers {
     const result = await route.send({ partition, records, timeoutMs: requestMs, sendWithinMs: requestMs, sender: 1 })
     if (result.kind === 'rejected' && result.errorCode === ErrorCode.POLICY_VIOLATION)
       fixture.witness.demand(
-        fixture.cutovers.wasKept(record.mirrorTopic) || fixture.has('lateAcls'),
+        this.#cutovers.wasKept(record.mirrorTopic) || fixture.has('lateAcls'),
         () => `a write block has failed a producer: ${result.message}`,
       )
     if (result.kind !== 'written' || route.interrupted.aborted) return undefined

@@ -50,7 +50,7 @@ async function runDay(day: number): Promise<void> {
     expireGroups()
     writeRecords()
     await clock.advance(activeMs / 2)
-    if (round < roundsPerDay - 1) fixture.producers.produce()
+    if (round < roundsPerDay - 1) checks.producers.produce()
     else
       void fixture.request(
         'cutover',

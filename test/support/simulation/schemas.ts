@@ -1,13 +1,7 @@
 /** The schemas of a history: producers register them, registries fail, and a promote must wait for all of them. */
-import { FakeRegistries } from '../../../src/link/fakes/fake-registries.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import type { Action } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
-
-export class SimulatedRegistries extends FakeRegistries {
-  /** The first batch that was written with each version. */
-  readonly uses: { readonly subject: string; readonly version: number; readonly crc: number | undefined }[] = []
-}
 
 const subjectOf = (topic: string): string => `${topic}-value`
 
@@ -27,7 +21,7 @@ export const schemaActions: readonly Action[] = [
       log.append({ count: 1, gap: 0, kind: 'plain', serial: fixture.batches++ })
       log.settleHighWatermark()
       source.wake()
-      registries.uses.push({ subject, version, crc: log.batches.at(-1)?.header.crc })
+      fixture.schemaUses.push({ subject, version, crc: log.batches.at(-1)?.header.crc })
       fixture.note(`version ${version} of ${subject} is used at offset ${log.logEndOffset - 1}`)
     },
   },
@@ -46,9 +40,9 @@ export const schemaActions: readonly Action[] = [
 
 /** Call it when a promote has completed. */
 export function* missingSchemas(fixture: SimulationFixture, record: MirrorRecord): Generator<string> {
-  const { uses, destination } = fixture.registries
+  const { destination } = fixture.registries
   const mirrored = new Set(fixture.logsOf(record)[0]?.batches.map(({ header }) => header.crc))
-  const needed = uses.findLast(({ crc }) => crc !== undefined && mirrored.has(crc))
+  const needed = fixture.schemaUses.findLast(({ crc }) => crc !== undefined && mirrored.has(crc))
   if (!needed) return
   fixture.count('promotedSchemas')
   if ((destination.get(needed.subject) ?? 0) < needed.version)

@@ -5,7 +5,7 @@
 import { actAtRandom, restartEnded } from './actions.ts'
 import { Checks } from './checks.ts'
 import { unblockMirrored } from './cutovers.ts'
-import { SimulationFixture, soundNetwork } from './fixture.ts'
+import { SimulationFixture } from './fixture.ts'
 import type { Simulator } from './histories.ts'
 import { linkOf, sourceTopicNames } from './link-names.ts'
 import { unitOf } from './liveness.ts'
@@ -13,6 +13,7 @@ import { alterWest, createLinks, createMirrors } from './operator-actions.ts'
 import { Promises } from './promises.ts'
 import { soundDisk } from './simulated-process.ts'
 import { adoptGroup } from './sync-actions.ts'
+import { soundNetwork } from './world.ts'
 
 /** Random steps of one run; between two of them up to 2.5 s pass. */
 const stepsPerRun = 200
@@ -60,6 +61,7 @@ async function run(fixture: SimulationFixture, promises: Promises, checks: Check
   await fixture.clock.advance(1000)
   for (let step = 0; step < stepsPerRun; step++) {
     actAtRandom(fixture, promises)
+    checks.producers.produce()
     sample(fixture)
     await fixture.clock.advance(Math.round(fixture.random() ** 3 * 2500))
     for (const source of fixture.sources) source.settleElections(fixture.clock.monotonicMs())
@@ -81,7 +83,7 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
   fixture.note('everything heals')
   restartEnded(fixture)
   for (const { process } of fixture.nodes.all) process.planCrash({ at: Number.POSITIVE_INFINITY, side: 'before' })
-  fixture.nodes.areCutOff = false
+  fixture.areNodesCutOff = false
   Object.assign(fixture.localFaults, soundDisk)
   Object.assign(fixture.networkFaults, soundNetwork)
   fixture.slow()
@@ -118,7 +120,7 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
     await checks.afterStep()
   }
   await adoptRewoundGroups(fixture)
-  unblockMirrored(fixture)
+  unblockMirrored(fixture, checks.cutovers)
   await fixture.clock.advance(6000)
 }
 

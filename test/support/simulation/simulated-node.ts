@@ -4,13 +4,13 @@ import { silentLogger } from '../../../src/core/logger.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
 import { type ClusterNodes, type NodeEngine, NodeUnreachable } from '../../../src/link/api/node-api.ts'
 import { Engine } from '../../../src/link/engine.ts'
-import { FakeMirrorLog } from '../../../src/link/fakes/fake-mirror-log.ts'
+import { FakeMirrorLog, type FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { DestinationAdapter } from '../../../src/link/ports/index.ts'
 import { withDeadline } from '../../../src/link/state/deadline.ts'
-import type { SimulationFixture } from './fixture.ts'
 import { FencedProcess, SimulatedProcess } from './simulated-process.ts'
 import { simulatedSources } from './simulated-source.ts'
-import { SharedStateLog, SimulatedStateLog } from './simulated-state-log.ts'
+import { type InternalTopic, type LogReader, SharedStateLog, SimulatedStateLog } from './simulated-state-log.ts'
+import type { SimulatedWorld } from './world.ts'
 
 /** What no leader epoch protects from a process that was the link coordinator a moment ago. */
 const unfenced: ReadonlySet<string> = new Set([
@@ -21,7 +21,19 @@ const unfenced: ReadonlySet<string> = new Set([
   'raise producer ids',
 ])
 
-export class SimulatedNode {
+/** What a node knows of its cluster. */
+export interface NodeSet {
+  readonly all: readonly SimulatedNode[]
+  readonly coordinator: SimulatedNode
+  readonly term: number
+  readonly incarnations: number
+  readonly stateTopic: InternalTopic
+  readonly statusTopic: InternalTopic
+  leaderOf(topicId: Uuid, partition: number): SimulatedNode
+  elect(log: FakePartition, id: number): void
+}
+
+export class SimulatedNode implements LogReader {
   readonly id: number
   readonly process: SimulatedProcess
   /** The effects that only the link coordinator may have. */
@@ -31,27 +43,29 @@ export class SimulatedNode {
   readonly engine: Engine
   readonly topicListeners = new Set<() => void>()
   isStopping = false
-  readonly #fixture: SimulationFixture
+  readonly #world: SimulatedWorld
+  readonly #nodes: NodeSet
 
-  constructor(id: number, fixture: SimulationFixture) {
+  constructor(id: number, world: SimulatedWorld, nodes: NodeSet) {
+    this.#nodes = nodes
     this.id = id
-    this.#fixture = fixture
-    const { clock, localFaults, networkFaults: faults, nodes } = fixture
-    const random = seededRandom(fixture.seed * 1000 + nodes.incarnations)
+    this.#world = world
+    const { clock, localFaults, networkFaults: faults } = world
+    const random = seededRandom(world.seed * 1000 + nodes.incarnations)
     const process = new SimulatedProcess({ clock, random, faults: localFaults })
     this.process = process
     this.asCoordinator = new FencedProcess(process, name => (unfenced.has(name) ? 0 : this.term))
-    const isShared = fixture.has('secondNode')
+    const isShared = world.has('secondNode')
     this.stateLog = new (isShared ? SharedStateLog : SimulatedStateLog)(nodes.stateTopic, this)
     this.statusLog = new SimulatedStateLog(nodes.statusTopic, this)
-    const sourceAt = (address: string) => (address.startsWith('east') ? fixture.east : fixture.source)
+    const sourceAt = (address: string) => (address.startsWith('east') ? world.east : world.source)
     this.engine = new Engine({
       stateLog: this.stateLog,
       statusLog: this.statusLog,
       destination: this.#destination(),
       ...(isShared && { nodes: this.#otherNodes() }),
-      sources: simulatedSources({ process, faults, hasLateAcls: fixture.has('lateAcls') }, sourceAt),
-      openSchemaSync: fixture.registries.opener(this.asCoordinator),
+      sources: simulatedSources({ process, faults, hasLateAcls: world.has('lateAcls') }, sourceAt),
+      openSchemaSync: world.registries.opener(this.asCoordinator),
       clock: process.clock,
       random,
       logger: silentLogger,
@@ -60,19 +74,20 @@ export class SimulatedNode {
 
   /** Undefined unless this process is the link coordinator. */
   get term(): number | undefined {
-    const { coordinator, term } = this.#fixture.nodes
+    const { coordinator, term } = this.#nodes
     return coordinator === this ? term : undefined
   }
 
   get other(): SimulatedNode | undefined {
-    return this.#fixture.nodes.all.find(({ id }) => id !== this.id)
+    return this.#nodes.all.find(({ id }) => id !== this.id)
   }
 
   readonly leads = (topicId: Uuid, partition: number): boolean =>
-    this.#fixture.nodes.leaderOf(topicId, partition).id === this.id
+    this.#nodes.leaderOf(topicId, partition).id === this.id
 
   #destination(): DestinationAdapter {
-    const { cluster, nodes } = this.#fixture
+    const { cluster } = this.#world
+    const nodes = this.#nodes
     const adapter = cluster.destination(this.asCoordinator)
     const open = async (topicId: Uuid, partition: number) => {
       const log = cluster.topics.get(topicId)?.logs[partition]
@@ -95,12 +110,12 @@ export class SimulatedNode {
         this.count('deposedLeaders')
         for (const log of cluster.topics.get(topicId)?.logs ?? []) nodes.elect(log, this.id)
       })
-    const appender = { ...adapter.appender, tracksLeaderEpochs: this.#fixture.has('secondNode'), open, truncate }
+    const appender = { ...adapter.appender, tracksLeaderEpochs: this.#world.has('secondNode'), open, truncate }
     return Object.assign(adapter, { appender, leads: this.leads, onTopicsChanged })
   }
 
   count(name: string): void {
-    this.#fixture.count(name)
+    this.#world.count(name)
   }
 
   onTopicsChanged(): void {
@@ -109,13 +124,13 @@ export class SimulatedNode {
   }
 
   #otherNodes(): ClusterNodes {
-    const { cluster, nodes } = this.#fixture
+    const { cluster } = this.#world
     const { process } = this
     let isClosed = false
     const call = async <T>(request: (service: NodeEngine) => Promise<T>): Promise<T> => {
       await process.pass()
       const { other } = this
-      if (isClosed || nodes.areCutOff || !other || other.process.killed || this.term === undefined)
+      if (isClosed || this.#world.areNodesCutOff || !other || other.process.killed || this.term === undefined)
         throw new NodeUnreachable('simulated: the other node does not respond')
       return await withDeadline(process.clock, 10_000, () => request(other.engine.nodeService)).finally(() =>
         process.pass(),

@@ -1,39 +1,37 @@
 /** The one or two nodes of a history: which of them coordinates, which leads each partition, and how they restart. */
 import type { Uuid } from '../../../src/core/uuid.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
-import type { SimulationFixture } from './fixture.ts'
-import { SimulatedNode } from './simulated-node.ts'
+import { type NodeSet, SimulatedNode } from './simulated-node.ts'
 import { type InternalTopic, SharedStateLog } from './simulated-state-log.ts'
+import type { SimulatedWorld } from './world.ts'
 
-export class SimulatedNodes {
+export class SimulatedNodes implements NodeSet {
   /** The index is the id. */
   readonly all: SimulatedNode[] = []
   readonly stateTopic: InternalTopic
   readonly statusTopic: InternalTopic
   incarnations = 0
   term = 0
-  /** Calls between the nodes fail, and the follower of the state topic falls behind. */
-  areCutOff = false
-  readonly #fixture: SimulationFixture
+  readonly #world: SimulatedWorld
   readonly #leaders = new WeakMap<FakePartition, number>()
   #coordinatorId = 0
 
-  constructor(fixture: SimulationFixture) {
-    this.#fixture = fixture
+  constructor(world: SimulatedWorld) {
+    this.#world = world
     this.stateTopic = {
       effect: 'append state',
-      records: fixture.cluster.stateRecords,
+      records: world.cluster.stateRecords,
       onDurable: records => {
-        fixture.witness.decided(records)
+        world.witness.decided(records)
         this.#replicate('stateLog', this.stateTopic)
       },
     }
     const onDurable = () => this.#replicate('statusLog', this.statusTopic)
-    this.statusTopic = { effect: 'append status', records: fixture.cluster.statusRecords, onDurable }
+    this.statusTopic = { effect: 'append status', records: world.cluster.statusRecords, onDurable }
   }
 
   start(): void {
-    for (const id of this.#fixture.has('secondNode') ? [0, 1] : [0]) this.#start(id)
+    for (const id of this.#world.has('secondNode') ? [0, 1] : [0]) this.#start(id)
   }
 
   get coordinator(): SimulatedNode {
@@ -41,7 +39,7 @@ export class SimulatedNodes {
   }
 
   leaderOf(topicId: Uuid, partition: number): SimulatedNode {
-    const topic = this.#fixture.cluster.topics.get(topicId)
+    const topic = this.#world.cluster.topics.get(topicId)
     const log = topic?.logs[partition]
     const preferred = ((topic?.name.charCodeAt(0) ?? 0) + partition) % this.all.length
     return this.all[(log && this.#leaders.get(log)) ?? preferred] as SimulatedNode
@@ -58,16 +56,16 @@ export class SimulatedNodes {
   appoint(id: number): void {
     this.#coordinatorId = id
     this.term++
-    this.#fixture.onNewCoordinator()
+    this.#world.onNewCoordinator()
     for (const { stateLog } of this.#running) if (stateLog instanceof SharedStateLog) stateLog.onTermChanged()
   }
 
   /** The machine loses its power, and another process starts. */
   kill(node: SimulatedNode): void {
-    const fixture = this.#fixture
+    const world = this.#world
     node.process.kill()
-    const successor = () => (fixture.random() < 0.5 ? node.id : (node.other?.id ?? node.id))
-    for (const { topicId, logs } of fixture.cluster.topics.values())
+    const successor = () => (world.random() < 0.5 ? node.id : (node.other?.id ?? node.id))
+    for (const { topicId, logs } of world.cluster.topics.values())
       for (const [partition, log] of logs.entries()) {
         // Two nodes replicate their logs, and a new incarnation never inherits a leader epoch.
         if (!node.other) this.#loseUnflushed(log)
@@ -79,7 +77,7 @@ export class SimulatedNodes {
 
   /** Another process takes over a single node while this one still runs for a while. Nothing on disks is lost. */
   takeOver(zombieMs: number): void {
-    const { witness, clock } = this.#fixture
+    const { witness, clock } = this.#world
     const { process, id } = this.coordinator
     witness.zombieUntilMs = Math.max(witness.zombieUntilMs, clock.monotonicMs() + zombieMs)
     clock.after(zombieMs, () => process.kill())
@@ -94,21 +92,21 @@ export class SimulatedNodes {
   /** Any part of what was not flushed may be gone. */
   #loseUnflushed(log: FakePartition): void {
     const unflushed = log.batches.filter(batch => batch.header.lastOffset >= log.flushedOffset)
-    const survivor = unflushed[this.#fixture.below(unflushed.length + 1) - 1]
+    const survivor = unflushed[this.#world.below(unflushed.length + 1) - 1]
     if (survivor) log.flushedOffset = survivor.header.lastOffset + 1
     log.loseUnflushed()
   }
 
   #start(id: number): void {
     this.incarnations++
-    const node = new SimulatedNode(id, this.#fixture)
+    const node = new SimulatedNode(id, this.#world, this)
     this.all[id] = node
     void node.engine.start()
   }
 
   #replicate(log: 'stateLog' | 'statusLog', { records: { length } }: InternalTopic): void {
     const follower = this.coordinator.other
-    const delayMs = Math.round(this.#fixture.random() * (this.areCutOff ? 12_000 : 10))
+    const delayMs = Math.round(this.#world.random() * (this.#world.areNodesCutOff ? 12_000 : 10))
     follower?.process.clock.after(delayMs, () => follower[log].replay(length))
   }
 }

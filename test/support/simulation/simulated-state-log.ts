@@ -13,7 +13,7 @@ import type {
   StateProposal,
   StateRecord,
 } from '../../../src/link/ports/index.ts'
-import type { SimulatedNode } from './simulated-node.ts'
+import type { FencedProcess, SimulatedProcess } from './simulated-process.ts'
 
 export interface InternalTopic {
   readonly effect: 'append state' | 'append status'
@@ -23,14 +23,26 @@ export interface InternalTopic {
   readonly onDurable: (records: readonly StateRecord[]) => void
 }
 
+/** The node that has opened the log. */
+export interface LogReader {
+  readonly id: number
+  readonly process: SimulatedProcess
+  readonly asCoordinator: FencedProcess
+  readonly term: number | undefined
+  readonly leads: StateProposal['leads']
+  readonly stateLog: SimulatedStateLog
+  readonly other: LogReader | undefined
+  count(name: string): void
+}
+
 export class SimulatedStateLog implements StateLog {
   /** How many records are replayed. */
   position = 0
   readonly #topic: InternalTopic
-  readonly #node: SimulatedNode
+  readonly #node: LogReader
   #onRecords: ((records: readonly StateRecord[]) => void) | undefined
 
-  constructor(topic: InternalTopic, node: SimulatedNode) {
+  constructor(topic: InternalTopic, node: LogReader) {
     this.#topic = topic
     this.#node = node
   }
@@ -66,13 +78,13 @@ const signatures = { sign: () => Buffer.alloc(32), isGenuine: () => true }
 export class SharedStateLog extends SimulatedStateLog {
   readonly leadership: StateLeadership
   readonly #topic: InternalTopic
-  readonly #node: SimulatedNode
+  readonly #node: LogReader
   readonly #proposals: PendingProposals
   readonly #inbox = new SerialQueue()
   readonly #listeners = new Set<() => void>()
   #onProposal: ((proposal: StateProposal) => Promise<void>) | undefined
 
-  constructor(topic: InternalTopic, node: SimulatedNode) {
+  constructor(topic: InternalTopic, node: LogReader) {
     super(topic, node)
     this.#topic = topic
     this.#node = node
