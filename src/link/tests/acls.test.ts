@@ -131,6 +131,18 @@ test('an ACL of two links is deleted with the last one that drops it', async () 
   await fixture.engine.stop()
 })
 
+test('an ACL that two links drop at the same moment is deleted', async () => {
+  const fixture = await linked(everything, ['west', 'east'])
+  atSource(fixture, acl('User:app', 'orders'))
+  await round(fixture)
+  await round(fixture)
+  atSource(fixture)
+  for (const link of ['west', 'east']) fixture.engine.runTask(link, 'AclSync')
+  await round(fixture)
+  deepEqual(here(fixture), [])
+  await fixture.engine.stop()
+})
+
 test('a kill at any step leaves no ACL that nobody would delete', async () => {
   for (const side of ['before', 'after'] as const)
     for (let at = 0; at < 4; at++) {

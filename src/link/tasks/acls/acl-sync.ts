@@ -19,7 +19,10 @@ import { type WithheldChange, type WithheldChanges, withheldCreations, withheldD
 import { withoutWriteBlocks } from './write-block-acls.ts'
 
 export interface AclSyncParts
-  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'logger'> {
+  extends Pick<
+    EngineParts,
+    'destination' | 'admin' | 'desired' | 'journal' | 'operations' | 'linkChanges' | 'clock' | 'logger'
+  > {
   readonly linkId: MirrorRecord['linkId']
   readonly source: SourceCluster
   readonly filters: readonly AclFilter[]
@@ -296,9 +299,16 @@ async function create(parts: AclSyncParts, acls: readonly AclBinding[]): Promise
 
 /**
  * Deletes the entries that no other link owns and no write fence needs. Ownership ends afterwards, so a crash only
- * repeats the deletion.
+ * repeats the deletion. Links take turns, or two owners could each leave an entry to the other.
  */
-async function release(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
+function release(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
+  return parts.operations.run('release of ACLs', async () => {
+    await parts.journal.certain()
+    await deleteAndDisown(parts, acls)
+  })
+}
+
+async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
   const { admin, desired, logger, refusals, linkId } = parts
   const unshared = acls.filter(acl => !desired.isAclOwnedByAnother(linkId, acl) && !isStandardFenceDeny(parts, acl))
   const refused = await admin().deleteAcls(unshared)
