@@ -48,6 +48,19 @@ test('the same offset with the metadata of a local client is a conflict', async 
   deepEqual([metadataHere(fixture), states(fixture)], ['local', ['CONFLICT']])
 })
 
+test('a group that is adopted while it has members returns to the offset that was synced before', async t => {
+  const fixture = await synced(t)
+  fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 8, metadata: '' }])
+  const group = fixture.cluster.groups.get('billing')
+  ok(group)
+  group.hasMembers = true
+  await fixture.engine.adoptGroup('west', 'billing')
+  await round(fixture)
+  group.hasMembers = false
+  await round(fixture)
+  deepEqual([states(fixture), here(fixture, 'billing')], [['SYNCED'], { 'orders/0': 5 }])
+})
+
 test('an offset that is deleted here is not SYNCED, even before the next round', async t => {
   const fixture = await synced(t)
   fixture.cluster.groups.delete('billing')

@@ -83,6 +83,14 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
   const known = { here: found.offsets, written: desired.groupOffsets(linkId, group) }
   const isCommitted = (own: WrittenOffset) => states.of(group, placeText(own))?.syncedOffset === own.offset
   const plan = planGroup({ ...known, wanted, isCommitted })
+  // An earlier commit of the same offset would pass for this one. If this one failed, the offset that it was to replace
+  // would then look like a client's.
+  const present = new Map(found.offsets.map(here => [placeText(here), here.offset]))
+  for (const write of plan.writes) {
+    const row = states.of(group, placeText(write))
+    const isReplaced = (present.get(placeText(write)) ?? write.offset) !== write.offset
+    if (isReplaced && row?.syncedOffset === write.offset) states.set({ ...row, syncedOffset: undefined })
+  }
   const written = recordOf([...plan.writes, ...plan.owned], known)
   if (written !== known.written) await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written })])
 
