@@ -48,7 +48,7 @@ export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Ob
     case 'BLOCKING':
       // The block also denies the link, so the source would refuse a forwarded write that is still in flight.
       await link.forwarding?.drain()
-      return (await setBlock(link, cutover.topics)) ?? { state: 'DRAINING' }
+      return (await setBlock(link, cutover.topics)) ?? { state: 'DRAINING', ...lateAcls(link, cutover) }
     case 'DRAINING': {
       const waitingFor = await seen.drain.poll(link, cutover)
       const writesEndedMs =
@@ -176,7 +176,7 @@ async function countStranded(link: CutoverLink): Promise<number> {
 
 /** A topic that the operator promoted or failed over stays blocked. Otherwise both clusters would accept writes. */
 async function rollBack(link: DrivenLink, cutover: CutoverRecord): Promise<StepResult> {
-  const { topics, blocksWrites, blocks, lateTopics } = cutover
+  const { topics, blocksWrites, blocks } = cutover
   if (!blocksWrites) return { state: 'ROLLED_BACK' }
   const stopped = new Set(link.mirrors.filter(hasBegunToStop).map(({ mirrorTopic }) => mirrorTopic))
   const staying = topics.filter(({ mirrorTopic, createsDeny }) => stopped.has(mirrorTopic) || !createsDeny)
@@ -191,12 +191,18 @@ async function rollBack(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
     (await liftBlock(link, withoutBlocks(withoutBlocks(staying, kept), lifted))) ?? {
       state: 'ROLLED_BACK',
       blocks: withBlocks(withoutBlocks(blocks, topics), kept),
-      ...(link.creations.isInDoubt && {
-        lateAclsUntilMs: link.clock.nowMs() + LATE_ACLS_MS,
-        lateTopics: [...withoutBlocks(lateTopics, topics), ...topics],
-      }),
+      ...lateAcls(link, cutover),
     }
   )
+}
+
+/** Recorded when the block is set too, because the next coordinator could not know of such a request. */
+function lateAcls({ creations, clock }: DrivenLink, { topics, lateTopics }: CutoverRecord): Partial<CutoverRecord> {
+  if (!creations.isInDoubt) return {}
+  return {
+    lateAclsUntilMs: clock.nowMs() + LATE_ACLS_MS,
+    lateTopics: [...withoutBlocks(lateTopics, topics), ...topics],
+  }
 }
 
 /** These follow from the blocks, so that they end when a block is lifted. */

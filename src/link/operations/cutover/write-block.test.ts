@@ -204,6 +204,23 @@ for (const arrival of ['before', 'after'] as const)
     deepEqual(admin.acls, [])
   })
 
+test('a late DENY does not outlast a rollback by the next coordinator, after a retry has set the block', async () => {
+  const fixture = await mirroring()
+  const { admin } = fixture.source
+  const { createAcls } = admin
+  const land = delayDeny(fixture, 'lost')
+  await begin(fixture, { ...quick, timeoutMs: 5000 })
+  await run(fixture, 1)
+  Object.assign(admin, { createAcls, unreplicated: 2 })
+  await run(fixture, 1)
+  equal(view(fixture).state, 'DRAINING')
+  await fixture.start()
+  await run(fixture, 4)
+  await land()
+  await run(fixture, 6)
+  deepEqual([view(fixture).state, admin.acls], ['ROLLED_BACK', []])
+})
+
 test('a DENY that the operator creates after an orderly rollback stays', async () => {
   const fixture = await mirroring()
   fixture.source.admin.unreplicated = 2
