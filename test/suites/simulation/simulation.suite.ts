@@ -5,7 +5,8 @@ import { testHistories } from '../../support/simulation/histories.ts'
 import { engineSimulator, simulate } from '../../support/simulation/simulate.ts'
 
 testHistories('every rule holds in new random histories', engineSimulator, {
-  count: 150,
+  count: 300,
+  kept: [100_000_015, 100_000_186, 100_000_199, 100_000_225],
   exercises: [
     'caughtUp',
     'healthy',

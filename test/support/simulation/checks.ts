@@ -263,6 +263,11 @@ export class Checks {
     for (const [topic, acknowledged] of mirrors) {
       const link = this.#durable.linkByName(linkOf(topic))
       const record = link && this.#durable.mirror(link.linkId, topic)
+      // A forced deletion of the link also fails over a mirror whose creation was accepted a moment before.
+      if (linkOf(topic) === 'east' && (!link || link.deletingSinceMs !== undefined)) {
+        mirrors.delete(topic)
+        continue
+      }
       // A cutover promotes its mirrors, and can withdraw a promote.
       if (record && acknowledged !== 'stopped' && this.cutovers.promoting.has(record.topicId)) continue
       const right = {

@@ -49,7 +49,8 @@ export function* recordProblems(mirror: MirroredPartition): Generator<string> {
     else yield `the record at offset ${offset} is not the source's`
   }
   for (const offset of kept)
-    if (offset >= source.logStartOffset && offset < log.logEndOffset) yield `the record at offset ${offset} is missing`
+    if (offset >= source.logStartOffset && offset < Math.min(log.logEndOffset, mirror.stopOffset))
+      yield `the record at offset ${offset} is missing`
 }
 
 /** For a mirror that has caught up with a source without open transactions. */

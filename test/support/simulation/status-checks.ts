@@ -62,11 +62,9 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
     const untrue = (claim: string) => `${source.name}-${partition} ${claim} at ${end} of ${theirs.highWatermark}`
     if (isHealthy && !holds(healthyMs)) yield untrue('is HEALTHY')
     if (lagMs !== null && !holds(lagMs)) yield untrue(`reports a lag of ${lagMs} ms`)
-    // The lag in records is that of the last response, which the leader's process must have received itself.
-    const ageMs =
-      lastFetchTimeMs === null
-        ? nowMs - fixture.nodes.leaderOf(record.topicId, partition).process.startedMs
-        : clock.nowMs() - lastFetchTimeMs
+    // The lag in records is that of the last response. This process must have received one for a partition that it leads.
+    const unknownMs = view.lags[partition]?.isLedHere ? nowMs - fixture.process.startedMs : nowMs
+    const ageMs = lastFetchTimeMs === null ? unknownMs : clock.nowMs() - lastFetchTimeMs
     if (lag === 0 && !holds(ageMs)) yield untrue('reports a lag of 0')
   }
 }
