@@ -34,9 +34,12 @@ testHistories('every rule holds in new random histories', engineSimulator, {
 })
 
 test('a seed gives the same history every time', async () => {
-  const [first, second] = [await simulate(11), await simulate(11)]
   // Ids are drawn anew in each run, and stand in a few messages.
   const withoutIds = (trace: readonly string[]) => trace.map(step => step.replaceAll(/[\w-]{22}/g, 'id'))
-  deepEqual(withoutIds(second.trace), withoutIds(first.trace))
-  deepEqual({ ...second, trace: [] }, { ...first, trace: [] })
+  // Together they have every feature.
+  for (const seed of [100_000_199, 100_000_015, 100_000_225, 100_000_186]) {
+    const [first, second] = [await simulate(seed), await simulate(seed)]
+    deepEqual(withoutIds(second.trace), withoutIds(first.trace))
+    deepEqual(second.counts, first.counts)
+  }
 })

@@ -8,10 +8,6 @@ export class SimulationFixture extends SimulatedWorld {
   readonly nodes = new SimulatedNodes(this)
   /** The requests that have no response yet. */
   readonly #requests = new Set<{ readonly text: string; readonly process: SimulatedProcess }>()
-  /** Batches appended at the source so far. */
-  batches = 0
-  /** What was done, for reports. */
-  readonly trace: string[] = []
 
   /** Of the link coordinator, to which operators send their requests. */
   get engine(): Engine {

@@ -36,6 +36,10 @@ export class SimulatedWorld {
   areNodesCutOff = false
   /** How often things happened, which shows that the rules were exercised. */
   readonly counts: Record<string, number> = {}
+  /** Batches appended at the source so far. */
+  batches = 0
+  /** What was done, for reports. */
+  readonly trace: string[] = []
 
   constructor(seed: number, features?: ReadonlySet<Feature>) {
     this.seed = seed
