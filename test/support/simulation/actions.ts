@@ -218,8 +218,7 @@ const localActions: readonly Action[] = [
     needs: 'secondNode',
     weight: 4,
     act: fixture => {
-      fixture.areNodesCutOff = fixture.random() < 0.35
-      fixture.slow()
+      fixture.nodes.cutOff(fixture.random() < 0.4)
       fixture.note(`the nodes are cut off from each other: ${fixture.areNodesCutOff}`)
     },
   },

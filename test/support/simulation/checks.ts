@@ -75,7 +75,10 @@ export class Checks {
     }
     demand(witness.violations.length === 0, () => witness.violations.join('\n  '))
     for (const record of this.#durable.mirrors()) this.#checkMirror(record)
-    for (const topic of cluster.topics.values()) this.#checkFence(topic)
+    for (const topic of cluster.topics.values()) {
+      this.#checkFence(topic)
+      this.#checkStopped(topic)
+    }
     this.#checkPromises()
     demandNone(this.cutovers.problems())
     demandNone(this.producers.problems())
@@ -216,12 +219,14 @@ export class Checks {
         () => `${name} starts at ${log.logStartOffset}, its source never above ${allowed}`,
       )
     }
-    const ends = this.#stopped.get(record.topicId)
-    if (!ends) return
-    const now = this.#fixture.logsOf(record).map(log => log.logEndOffset)
+  }
+
+  /** Also after the deletion of its link. */
+  #checkStopped({ topicId, name, logs }: { topicId: Uuid; name: string; logs: readonly FakePartition[] }): void {
+    const ends = this.#stopped.get(topicId) ?? []
     demand(
-      now.every((end, partition) => end === ends[partition]),
-      () => `${record.mirrorTopic} moved after it was STOPPED`,
+      ends.every((end, partition) => end === logs[partition]?.logEndOffset),
+      () => `${name} moved after it was STOPPED`,
     )
   }
 

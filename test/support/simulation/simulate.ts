@@ -83,7 +83,7 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
   fixture.note('everything heals')
   restartEnded(fixture)
   for (const { process } of fixture.nodes.all) process.planCrash({ at: Number.POSITIVE_INFINITY, side: 'before' })
-  fixture.areNodesCutOff = false
+  if (fixture.areNodesCutOff) fixture.nodes.cutOff(false)
   Object.assign(fixture.localFaults, soundDisk)
   Object.assign(fixture.networkFaults, soundNetwork)
   fixture.slow()
@@ -119,6 +119,7 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
     await fixture.clock.advance(24_000)
     await checks.afterStep()
   }
+  for (const { group, topic } of fixture.cluster.lateCommits) void adoptGroup(fixture, linkOf(topic), group)
   await adoptRewoundGroups(fixture)
   unblockMirrored(fixture, checks.cutovers)
   await fixture.clock.advance(6000)

@@ -35,6 +35,8 @@ type LogBounds = ReadonlyMap<string, { readonly from: number; readonly to: numbe
 export class SimulatedCluster extends FakeCluster {
   /** When a link last committed for each group. Offsets expire from then on. */
   readonly committedMs = new Map<string, number>()
+  /** Commits of a deposed coordinator that replaced its successor's. The link takes them for those of a client. */
+  readonly lateCommits: { readonly group: string; readonly topic: string }[] = []
   readonly #witness: Witness
   /** Offsets that clients of this cluster committed last, by group and place. */
   readonly #byClients = new Map<string, ClientOffset>()
@@ -233,12 +235,12 @@ export class SimulatedCluster extends FakeCluster {
     )
     const records = [...durable.links()].flatMap(({ linkId }) => durable.groupOffsets(linkId, groupId))
     const own = records.filter(record => placeText(record) === place)
-    demand(
-      own.some(({ offset }) => offset === written.offset) ||
-        (this.#witness.nowMs - this.#witness.newTermMs < raceMs &&
-          this.#witness.recentlyMeant(groupId, place).includes(written.offset)),
-      () => `${what()} is written before it is durable that the link writes it`,
-    )
+    const isRecorded = own.some(({ offset }) => offset === written.offset)
+    const isLate =
+      this.#witness.nowMs - this.#witness.newTermMs < raceMs &&
+      this.#witness.recentlyMeant(groupId, place).includes(written.offset)
+    if (!isRecorded && isLate) this.lateCommits.push({ group: groupId, topic: written.topic })
+    demand(isRecorded || isLate, () => `${what()} is written before it is durable that the link writes it`)
     // A value that a link meant to write is its own, whoever wrote it again; one that it could not have seen is no
     // fault of it.
     const isOwnValue = this.#witness.recentlyMeant(groupId, place).includes(before ?? -1)

@@ -85,6 +85,14 @@ export class SimulatedNodes implements NodeSet {
     this.#start(id)
   }
 
+  /** Ends or begins a network partition between the nodes. */
+  cutOff(isCut: boolean): void {
+    this.#world.areNodesCutOff = isCut
+    this.#world.slow()
+    this.#replicate('stateLog', this.stateTopic)
+    this.#replicate('statusLog', this.statusTopic)
+  }
+
   get #running(): SimulatedNode[] {
     return this.all.filter(({ process }) => !process.killed)
   }
@@ -106,7 +114,8 @@ export class SimulatedNodes implements NodeSet {
 
   #replicate(log: 'stateLog' | 'statusLog', { records: { length } }: InternalTopic): void {
     const follower = this.coordinator.other
-    const delayMs = Math.round(this.#world.random() * (this.#world.areNodesCutOff ? 12_000 : 10))
+    if (this.#world.areNodesCutOff) return
+    const delayMs = this.#world.below(20)
     follower?.process.clock.after(delayMs, () => follower[log].replay(length))
   }
 }

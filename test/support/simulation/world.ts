@@ -32,7 +32,7 @@ export class SimulatedWorld {
   readonly schemaUses: { readonly subject: string; readonly version: number; readonly crc: number | undefined }[] = []
   readonly localFaults: LocalFaults = { ...soundDisk }
   readonly networkFaults: NetworkFaults = { ...soundNetwork }
-  /** Calls between the nodes fail, and the follower of the state topic falls behind. */
+  /** Calls between the nodes fail, and the follower of the state topic replays nothing. */
   areNodesCutOff = false
   /** How often things happened, which shows that the rules were exercised. */
   readonly counts: Record<string, number> = {}
