@@ -103,10 +103,11 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
   }
   sample(fixture)
   for (const group of fixture.cluster.groups.values()) group.hasMembers = false
-  promises.configs.clear()
-  promises.mirrors.clear()
   await fixture.clock.advance(15_000)
   await checks.afterStep()
+  // The last requests have had their responses by now, and the operator is about to undo some of them.
+  promises.configs.clear()
+  promises.mirrors.clear()
   void alterWest(fixture, 'cluster.link.paused', 'false')
   // A mirror whose source topic is gone fails only after the retry timeout.
   for (let round = 0; round < 2; round++) {
