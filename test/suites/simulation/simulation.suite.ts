@@ -1,5 +1,6 @@
 /** The real engine against a source, disks and a network that fail at random. */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { testHistories } from '../../support/simulation/histories.ts'
 import { engineSimulator, simulate } from '../../support/simulation/simulate.ts'
@@ -42,4 +43,10 @@ test('a seed gives the same history every time', async () => {
     deepEqual(withoutIds(second.trace), withoutIds(first.trace))
     deepEqual(second.counts, first.counts)
   }
+})
+
+test('what the engine keeps levels off in a virtual month', () => {
+  const script = `${import.meta.dirname}/../../support/simulation/run-month.ts`
+  const { status, stdout, stderr } = spawnSync(process.execPath, [script], { encoding: 'utf8' })
+  equal(status, 0, stdout + stderr)
 })
