@@ -44,6 +44,8 @@ export async function resumeMirror(context: Context, id: MirrorId, options: Opti
     const { topicId } = record
     const event = { event: 'resume', reason: `resumed on request${again}` } as const
     await context.changes.transition({ ...id, topicId }, event)
+    // The source may have added partitions during the pause. The mirror would be HEALTHY without them.
+    context.runtime(id.linkId)?.task('PartitionSync')?.start()
     await context.reconcile()
     return { ...withDeleted(mirrorPositions(context, id), deleted), ...warnings }
   })
