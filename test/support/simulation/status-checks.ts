@@ -6,8 +6,11 @@ import type { SimulationFixture } from './fixture.ts'
 
 /** A HEALTHY mirror holds what its source had this long ago. */
 const healthyMs = 30_000
-/** From the source's response until its append has ended, on the worst of disks. The lag changes only then. */
-const appendMs = { sound: 250, bad: 10_000 }
+/**
+ * From the source's response until its append has ended. The lag changes only then. An append can wait for a proposal,
+ * which gives up after 23 seconds.
+ */
+const appendMs = { sound: 250, bad: 10_000, proposing: 25_000 }
 /** The coordinator shows the report of another node for this long. */
 const reportMs = 10_000
 /** A SYNCED offset was read at most this long ago: two periods, and an allowance for the rounds. */
@@ -55,7 +58,8 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
     const end = logs[partition]?.logEndOffset ?? 0
     const holds = (ageMs: number): boolean => {
       const sinceMs = nowMs - ageMs - (view.lags[partition]?.isLedHere ? 0 : reportMs)
-      const marginMs = sinceMs < witness.slowUntilMs ? appendMs.bad : appendMs.sound
+      const marginMs =
+        sinceMs < witness.slowUntilMs ? appendMs[fixture.has('secondNode') ? 'proposing' : 'bad'] : appendMs.sound
       return theirs.samplesSince(sinceMs - marginMs).some(({ keptEnd }) => keptEnd <= end)
     }
     const { lag = null, lagMs = null, lastFetchTimeMs = null } = view.lags[partition] ?? {}
