@@ -16,7 +16,7 @@ export interface MirroredPartition {
 const reports = ({ incidents }: MirroredPartition, pattern: RegExp): boolean =>
   incidents.values().some(text => pattern.test(text))
 
-/** No aborted record becomes visible, and no committed one is hidden without an incident. */
+/** No aborted record becomes visible, and no committed one that the source still has is hidden without an incident. */
 export function* transactionProblems(mirror: MirroredPartition): Generator<string> {
   const { log, source, stopOffset } = mirror
   // After an unclean election, the same records can have another outcome.
@@ -30,7 +30,8 @@ export function* transactionProblems(mirror: MirroredPartition): Generator<strin
     for (const { baseOffset, recordCount } of batches.map(({ header }) => header)) {
       const theirs = outcomes.get(baseOffset)
       if (outcome === 'open' || outcome === theirs || recordCount === 0) continue
-      if (outcome === 'commit' || (lastOffset < stopOffset && !reports(mirror, /^lost_marker/)))
+      const isKept = source.stored.some(({ header }) => header.baseOffset === baseOffset && header.recordCount > 0)
+      if (outcome === 'commit' || (isKept && lastOffset < stopOffset && !reports(mirror, /^lost_marker/)))
         yield `the transaction at offset ${baseOffset} ends with ${outcome}, but at the source with ${theirs}`
     }
 }

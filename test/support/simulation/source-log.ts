@@ -213,7 +213,7 @@ export class SourceLog {
     const present = this.histories.at(-1)
     if (present) present.deletedBelow = this.logStartOffset
     const covering = this.#epochs.findLastIndex(({ startOffset }) => startOffset <= this.logStartOffset)
-    if (covering <= 0) return
+    if (covering < 0) return
     const [first, ...rest] = this.#epochs.slice(covering)
     if (first) this.#epochs = [{ ...first, startOffset: this.logStartOffset }, ...rest]
   }
