@@ -231,6 +231,16 @@ test('a task that fails for the whole link degrades its mirrors', async () => {
   await fixture.engine.stop()
 })
 
+test('an error of the link does not hide a failing task behind a healthy mirror', async () => {
+  const { fixture, health, link, advance } = await mirroring({ 'consumer.offset.sync.enable': 'true' })
+  fixture.source.unreachable = { failure: 'tcp', message: 'cannot connect to source-2:9092' }
+  fixture.source.onTransientError()
+  await advance(30_000)
+  deepEqual([link().state, link().errorMessage], ['ACTIVE', 'cannot connect to source-2:9092'])
+  deepEqual(health(), ['DEGRADED', 'TASK_FAILING'])
+  await fixture.engine.stop()
+})
+
 test('a mirror that is behind at a restart has a growing lower bound, and its link no time lag of 0', async () => {
   const { fixture, source, health, mirror, link, advance } = await mirroring()
   fixture.source.addTopic('payments', 1)

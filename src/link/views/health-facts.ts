@@ -24,7 +24,8 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
   const link = runtime?.health
   const isPending = record.stopping !== undefined || record.state.startsWith('PENDING_')
   const waiting = pendingReason(record, live)
-  return mirrorHealth({
+  const taskErrors = runtime ? taskErrorsOf(context, record, runtime) : []
+  const facts: MirrorFacts = {
     activity: activityOf(record, runtime),
     partitions,
     staleReason: context.destination.staleReason?.(),
@@ -37,8 +38,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
         ? { isFailed: link.state === 'FAILED', message: link.message ?? 'the source does not respond' }
         : undefined,
     sourcePartitions: topic?.sourcePartitions,
-    // While the link has an error, those of its tasks only repeat it.
-    taskErrors: runtime && link?.failure === undefined ? taskErrorsOf(context, record, runtime) : [],
+    taskErrors,
     loop: record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : undefined,
     tombstoneRisk: tombstoneRisk(context, record, live),
     fillerWarning: record.state === 'STOPPED' ? undefined : context.destination.fillerWarning?.(record.topicId),
@@ -47,7 +47,10 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     releaseBlocker: record.state === 'STOPPED' ? undefined : context.destination.releaseBlocker?.(record.mirrorTopic),
     strandedRecords: runtime?.stranded.of(record)?.records,
     mayBeRetried: runtime?.stranded.of(record)?.mayBeRetried,
-  })
+  }
+  // While the link has an error, those of its tasks only repeat it. But a mirror can fetch again before that error ends.
+  const brief = link?.failure === undefined ? undefined : mirrorHealth({ ...facts, taskErrors: [] })
+  return brief && brief.level !== 'HEALTHY' ? brief : mirrorHealth(facts)
 }
 
 const failureOf = ({ reason, failures: [first] }: MirrorRecord): string =>
