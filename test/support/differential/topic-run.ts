@@ -92,6 +92,7 @@ export class TopicRun {
       case 'start-at': {
         const generate = { count: step.offset, valueBytes: 0, timestamp: START_TIMESTAMP, timestampStep: 0 }
         await this.#source.produce(topic, { partition, codec: 'lz4', idempotent: false, generate })
+        if (partition === 0) this.deletedBelow = Math.max(this.deletedBelow, step.offset)
         return await this.#source.deleteRecords(topic, { [partition]: step.offset })
       }
       case 'commit-offset':
