@@ -100,6 +100,8 @@ export class CutoverWatch {
     const cutover = durable.link(record.linkId)?.cutover
     const topic = cutover?.topics.find(({ mirrorTopic }) => mirrorTopic === record.mirrorTopic)
     if (!cutover || !topic) return
+    // A cutover names its topics, so it also promotes a mirror that auto-creation has made again.
+    if (cutover.state === 'PROMOTING' && record.state === 'PENDING_STOPPED') this.promoting.add(record.topicId)
     this.#noteKept(record, cutover.state === 'ROLLING_BACK')
     const isDecision =
       record.stopping?.action === 'promote' && !durable.mirror(record.linkId, record.mirrorTopic)?.stopping

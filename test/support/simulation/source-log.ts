@@ -64,6 +64,7 @@ export class SourceLog {
   /** High watermark before the last election, and when that was. */
   #committed = 0
   #electedMs = 0
+  #cleanedBelow = 0
   /** As in Kafka's leader-epoch cache: cut at both ends with the log. */
   #epochs: { readonly epoch: number; startOffset: number }[] = [{ epoch: 0, startOffset: 0 }]
   /** Since the creation; the last one is the present. */
@@ -178,6 +179,7 @@ export class SourceLog {
       .baseOffset
     if (!compaction || firstUncleanableOffset === undefined) return
     const retained = this.stored.filter(({ header }) => header.lastOffset >= logStartOffset)
+    this.#cleanedBelow = Math.max(this.#cleanedBelow, firstUncleanableOffset)
     this.#cleaned = cleaned(retained, { ...compaction, firstUncleanableOffset, nowMs: compaction.clock.nowMs() })
   }
 
@@ -188,7 +190,8 @@ export class SourceLog {
     this.leaderEpoch++
     this.#epochs.push({ epoch: this.leaderEpoch, startOffset: this.logEndOffset })
     const known = this.batches.findLast(({ header }) => header.lastOffset < this.highWatermark - behind)
-    this.highWatermark = Math.max(this.logStartOffset, (known?.header.lastOffset ?? -1) + 1)
+    // The model has one log for all replicas, and no replica cleans beyond its own high watermark.
+    this.highWatermark = Math.max(this.logStartOffset, this.#cleanedBelow, (known?.header.lastOffset ?? -1) + 1)
   }
 
   /** An unclean election: what reaches beyond `offset` is gone, and another history begins. */
