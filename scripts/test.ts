@@ -130,7 +130,7 @@ if (isCi && values.only === undefined && process.env['LOCKSTEP_REQUIRE_ALL'] !==
   }
 if (!isQuick) for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
 else if (values.only === undefined)
-  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about 45 minutes')
+  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about 35 minutes')
 for (const [label, key] of Object.entries(SUMMARY)) diagnostic(`${label} ${totals[key]}`)
 diagnostic(`duration_ms ${Math.round(performance.now() - startedMs)}`)
 reporter.end()
