@@ -20,6 +20,9 @@ export interface Histories {
   readonly exercises: readonly string[]
 }
 
+/** The timeout of a test must detect a history that hangs, and not measure the machine's speed over all of them. */
+const SEEDS_PER_TEST = 25
+
 /** From the commit's files, so that neither a new message nor an empty commit makes a failing seed go away. */
 function firstSeed(): number {
   const tree = git('rev-parse', 'HEAD^{tree}') ?? ''
@@ -28,8 +31,12 @@ function firstSeed(): number {
 
 const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, index) => first + index)
 
-async function runSeeds({ script, run }: Simulator, seeds: readonly number[], onFailure: (text: string) => void) {
-  const totals: Record<string, number> = {}
+async function runSeeds(
+  { script, run }: Simulator,
+  seeds: readonly number[],
+  totals: Record<string, number>,
+  onFailure: (text: string) => void,
+): Promise<void> {
   // Most errors are simulated, and their stack traces are never read.
   if (seeds.length > 1) Error.stackTraceLimit = 0
   for (const seed of seeds)
@@ -38,14 +45,19 @@ async function runSeeds({ script, run }: Simulator, seeds: readonly number[], on
     } catch (error) {
       onFailure(`${messageOf(error)}\nReplay it with: npm run ${script} -- --from ${seed} --seeds 1`)
     }
-  return totals
 }
 
 export function testHistories(name: string, simulator: Simulator, { count, kept = [], exercises }: Histories): void {
-  test(name, async t => {
-    const first = firstSeed()
-    t.diagnostic(`npm run ${simulator.script} -- --from ${first} --seeds ${count}`)
-    const totals = await runSeeds(simulator, [...kept, ...seedsFrom(first, count)], text => t.assert.fail(text))
+  const first = firstSeed()
+  const totals: Record<string, number> = {}
+  const testSeeds = (title: string, seeds: readonly number[]): void =>
+    void test(title, t => runSeeds(simulator, seeds, totals, text => t.assert.fail(text)))
+  if (kept.length > 0) testSeeds(`${name}: the kept seeds`, kept)
+  for (let done = 0; done < count; done += SEEDS_PER_TEST) {
+    const seeds = seedsFrom(first + done, Math.min(SEEDS_PER_TEST, count - done))
+    testSeeds(`${name}: --from ${first + done} --seeds ${seeds.length}`, seeds)
+  }
+  test('the histories exercise every rule', t => {
     t.diagnostic(JSON.stringify(totals))
     t.assert.deepEqual(
       exercises.filter(each => !totals[each]),
@@ -66,7 +78,8 @@ export async function runCommand(simulator: Simulator): Promise<void> {
   })
   const seeds = seedsFrom(Number(values.from), Number(values.seeds))
   let failed = 0
-  const totals = await runSeeds(simulator, seeds, text => {
+  const totals: Record<string, number> = {}
+  await runSeeds(simulator, seeds, totals, text => {
     console.error(text)
     if (++failed >= (values.first ? 1 : Number(values.stop))) process.exit(1)
   })
