@@ -177,16 +177,8 @@ class SimulatedSourceCluster implements SourceCluster {
     const lagMs = Math.round(process.random() ** 3 * 1500)
     const apply = () => model.changeAcls([...model.acls.filter(acl => !texts.has(aclText(acl))), ...added], lagMs)
     await this.#query(signal)
-    // One at a time. A late DENY with a late marker cannot be told from the block of another link's cutover.
-    if (
-      hasLateAcls &&
-      added.length > 0 &&
-      model.clock.monotonicMs() > model.lateAclsUntilMs &&
-      process.random() < 0.3
-    ) {
-      const delayMs = Math.round(process.random() * 20_000)
-      model.lateAclsUntilMs = model.clock.monotonicMs() + delayMs
-      model.clock.after(delayMs, apply)
+    if (hasLateAcls && added.length > 0 && process.random() < 0.3) {
+      model.clock.after(Math.round(process.random() * 20_000), apply)
       throw new SourceError('timeout', 'simulated: the request is delayed')
     }
     apply()

@@ -38,8 +38,6 @@ export class SourceModel {
   acls: readonly AclBinding[] = []
   /** As the broker that leads all partitions has them. It applies changes later. */
   enforcedAcls: readonly AclBinding[] = []
-  /** A CreateAcls request that has timed out takes effect then. */
-  lateAclsUntilMs = -1
   /** When the link coordinator first got each partition in a Metadata response. */
   readonly describedMs = new Map<SourceLog, number>()
   readonly clock: Clock

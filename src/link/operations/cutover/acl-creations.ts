@@ -7,11 +7,16 @@ import { type AclBinding, type SourceCluster, SourceError } from '../../ports/in
 export class AclCreations {
   /** True if a request ended without a response, or another coordinator may have sent one. */
   isInDoubt: boolean
+  readonly #followsDoubt: boolean
   readonly #signal: AbortSignal
   #inFlight = 0
 
-  /** `signal` outlasts the step that sends a request, so that its response is still awaited. */
-  constructor(signal: AbortSignal, isInDoubt: boolean) {
+  /**
+   * `signal` outlasts the step that sends a request, so that its response is still awaited. `followsDoubt`: a request
+   * of an earlier cutover or coordinator may still arrive.
+   */
+  constructor(signal: AbortSignal, { isInDoubt, followsDoubt }: Record<'isInDoubt' | 'followsDoubt', boolean>) {
+    this.#followsDoubt = followsDoubt
     this.#signal = signal
     this.isInDoubt = isInDoubt
   }
@@ -20,10 +25,15 @@ export class AclCreations {
     return this.#inFlight > 0
   }
 
-  async send(source: SourceCluster, acls: readonly AclBinding[]): Promise<void> {
+  /**
+   * A DENY and its marker that both arrive late would look like another link's block. So while one request is in doubt,
+   * every further one includes the `receipts`.
+   */
+  async send(source: SourceCluster, acls: readonly AclBinding[], receipts: readonly AclBinding[]): Promise<void> {
+    const needsReceipts = acls.length > 0 && (this.isInDoubt || this.#followsDoubt)
     this.#inFlight++
     try {
-      await source.admin.createAcls(acls, this.#signal)
+      await source.admin.createAcls(needsReceipts ? [...acls, ...receipts] : acls, this.#signal)
     } catch (error) {
       if (!(error instanceof SourceError && error.failure === 'authorization')) this.isInDoubt = true
       throw error

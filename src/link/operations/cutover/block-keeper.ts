@@ -69,7 +69,7 @@ export class BlockKeeper {
     const { desired, linkChanges, clock, logger } = this.#context
     const { source } = requireRunning(this.#context, linkId)
     const checked = await withDeadline(clock, CHECK_TIMEOUT_MS, signal =>
-      checkedBlocks({ source, signal }, cutover.blocks),
+      checkedBlocks({ linkId, source, signal }, cutover.blocks),
     )
     if (checked.every((block, index) => block.isMissing === cutover.blocks[index]?.isMissing)) return
     // The operator may delete their own DENY from a topic that is still mirrored.
@@ -92,7 +92,7 @@ export class BlockKeeper {
       if (desired.link(linkId)?.cutover !== cutover) return
       const { source } = requireRunning(this.#context, linkId)
       const lifted = lateBlocksOf(cutover, clock.nowMs())
-      await withDeadline(clock, CHECK_TIMEOUT_MS, signal => liftLateEntries({ source, signal }, lifted))
+      await withDeadline(clock, CHECK_TIMEOUT_MS, signal => liftLateEntries({ linkId, source, signal }, lifted))
     })
   }
 
@@ -104,8 +104,8 @@ export class BlockKeeper {
       const inDoubt = link.cutover?.lateTopics ?? []
       const { source } = requireRunning(this.#context, linkId)
       const { own, foreign } = await this.#atSource(name, async signal => {
-        const found = await findBlocks({ source, signal }, selected, inDoubt)
-        while (!request.validateOnly && (await liftBlock({ source, signal }, found.own))) {
+        const found = await findBlocks({ linkId, source, signal }, selected, inDoubt)
+        while (!request.validateOnly && (await liftBlock({ linkId, source, signal }, found.own))) {
           await sleep(this.#context.clock, POLL_MS, signal)
           signal.throwIfAborted()
         }

@@ -1,5 +1,6 @@
 /** What the readiness checks and the steps of a cutover use of one running link. */
 import type { Clock } from '../../../core/clock.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
@@ -15,6 +16,7 @@ export const TIMEOUT_MS = 120_000
 export const QUIET_PERIOD_MS = 10_000
 
 export interface CutoverLink {
+  readonly linkId: Uuid
   readonly source: SourceCluster
   readonly destination: Destination
   readonly configs: LinkConfigs

@@ -14,7 +14,7 @@ import type { Drain } from './drain.ts'
 import type { HoldGate } from './hold-gate.ts'
 import { pendingReleases, schemaBlockers } from './schema-checks.ts'
 import { readingGroups } from './source-groups.ts'
-import { checkedBlocks, liftBlock, liftDenies, prepareBlock, setBlock } from './write-block.ts'
+import { checkedBlocks, liftBlock, liftDenies, liftReceipts, prepareBlock, setBlock } from './write-block.ts'
 import { OBSERVING_TIMEOUT_MS_MIN, type WriterPace } from './writer-pace.ts'
 
 /** What the step waits for, or the change to record. */
@@ -150,7 +150,8 @@ async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
   try {
     const [strandedRecords, groups, blocks] = await withDeadline(link.clock, FINAL_CHECK_TIMEOUT_MS, signal => {
       const bounded = { ...link, signal }
-      return Promise.all([countStranded(bounded), readingGroups(bounded), checkedBlocks(bounded, kept)])
+      const lifted = liftReceipts(bounded, cutover.lateAclsUntilMs >= 0 ? cutover.topics : [])
+      return Promise.all([countStranded(bounded), readingGroups(bounded), checkedBlocks(bounded, kept), lifted])
     })
     const active = groups.filter(group => group.isActive).map(group => group.groupId)
     warnings.push(...warning('These groups were just active at the source. Later commits there are not synced', active))

@@ -295,7 +295,7 @@ export class Cutovers implements CutoversApi {
       ? await querySource(link.name, source, () => source.describeAcls(signal))
       : undefined
     const late = lateBlocksOf(link.cutover, clock.nowMs())
-    const acls = atSource?.kind === 'acls' ? withoutLateEntries(atSource.acls, late) : undefined
+    const acls = atSource?.kind === 'acls' ? withoutLateEntries(atSource.acls, late, link.linkId) : undefined
     return {
       state: acls || forwarding ? 'PREPARING' : 'DRAINING',
       pattern: 'pattern' in request.selection ? request.selection.pattern : null,
@@ -331,10 +331,10 @@ export class Cutovers implements CutoversApi {
           await journal.certain()
           const link = desired.link(linkId)
           if (!link?.cutover || !isInProgress(link.cutover)) return
-          const { state, startTimeMs } = link.cutover
+          const { state, startTimeMs, lateAclsUntilMs } = link.cutover
           if (run?.startTimeMs !== startTimeMs) {
             const isInDoubt = isResumed && !run && state !== 'DRAINING' && state !== 'PROMOTING'
-            const creations = new AclCreations(signal, isInDoubt)
+            const creations = new AclCreations(signal, { isInDoubt, followsDoubt: lateAclsUntilMs >= 0 })
             run = { startTimeMs, creations, pace: new WriterPace(), drain: new Drain(), gate: new HoldGate() }
           }
           const result = await this.#step(link, link.cutover, run)
@@ -446,6 +446,7 @@ export class Cutovers implements CutoversApi {
       drain: async () => void (await mapAll(mirrors, mirror => drainForwarding(this.#context, mirror))),
     }
     return {
+      linkId,
       source,
       destination,
       clock,

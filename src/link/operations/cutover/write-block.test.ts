@@ -1,11 +1,12 @@
 /** The write block over the engine with a fake source: evidence that it binds, late and lost ACLs, and lifting it. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { batchAt, type EngineFixture, mirrorRequest } from '../../fakes/engine-fixture.ts'
 import { mirroring } from '../../fakes/groups-fixture.ts'
-import { SourceError } from '../../ports/index.ts'
+import { type AclBinding, SourceError } from '../../ports/index.ts'
 import { decodedCutover } from '../../state/records/cutover-record.ts'
 import { allowEveryone, denyWrites, markerOf } from '../../tasks/acls/write-block-acls.ts'
 import { checkBlockReach } from './block-reach.ts'
@@ -219,6 +220,57 @@ test('a late DENY does not outlast a rollback by the next coordinator, after a r
   await land()
   await run(fixture, 6)
   deepEqual([view(fixture).state, admin.acls], ['ROLLED_BACK', []])
+})
+
+/** The first request of each kind times out. The returned function lets them all take effect. */
+function delayFirstRequests(fixture: EngineFixture, kinds: readonly AclBinding[]): () => Promise<void> {
+  const { admin } = fixture.source
+  const createAcls = admin.createAcls.bind(admin)
+  const delayed = new Map<AclBinding, readonly AclBinding[]>()
+  admin.createAcls = acls => {
+    const kind = kinds.find(kind => acls.some(acl => isDeepStrictEqual(acl, kind)))
+    if (!kind || delayed.has(kind)) return createAcls(acls)
+    delayed.set(kind, acls)
+    return Promise.reject(new SourceError('timeout', 'no response'))
+  }
+  return () => createAcls([...delayed.values()].flat())
+}
+
+async function rollBackOnce(fixture: EngineFixture, timeoutMs: number): Promise<void> {
+  fixture.source.admin.unreplicated = 2
+  await begin(fixture, { ...quick, quietPeriodMs: 100, timeoutMs })
+  await run(fixture, timeoutMs / 1000 + 1)
+  deepEqual([view(fixture).state, fixture.source.admin.acls], ['ROLLED_BACK', []])
+}
+
+test('a DENY that arrives after the rollback together with its marker is lifted', async () => {
+  const fixture = await mirroring()
+  const land = delayFirstRequests(fixture, [markerOf(deny), deny])
+  await rollBackOnce(fixture, 4000)
+  await land()
+  ok(isDenied(fixture))
+  await run(fixture, 6)
+  deepEqual(fixture.source.admin.acls, [])
+})
+
+test("a late DENY is lifted although the next cutover's marker is late too", async () => {
+  const fixture = await mirroring()
+  const landDeny = delayFirstRequests(fixture, [deny])
+  await rollBackOnce(fixture, 3000)
+  const landMarker = delayFirstRequests(fixture, [markerOf(deny)])
+  await rollBackOnce(fixture, 3000)
+  await Promise.all([landMarker(), landDeny()])
+  await run(fixture, 6)
+  deepEqual(fixture.source.admin.acls, [])
+})
+
+test("another link's block stays, although this link's requests may still arrive", async () => {
+  const fixture = await mirroring()
+  delayFirstRequests(fixture, [markerOf(deny), deny])
+  await rollBackOnce(fixture, 4000)
+  await fixture.source.admin.createAcls(block)
+  await run(fixture, 11)
+  deepEqual(fixture.source.admin.acls, block)
 })
 
 test('a DENY that the operator creates after an orderly rollback stays', async () => {

@@ -3,18 +3,20 @@
  * every broker before the next is created. Lifting reverses the order. So no ACL sync sees an unmarked entry, and no
  * reader is locked out. The operations can be repeated, and return what they wait for.
  */
+import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverTopic, SourceBlock } from '../../api/cutover-api.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import { type AclBinding, SourceError } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { sharesResource } from '../../tasks/acls/withheld-acls.ts'
-import { allowEveryone, denyWrites, markerOf } from '../../tasks/acls/write-block-acls.ts'
+import { allowEveryone, denyWrites, markerOf, receiptOf } from '../../tasks/acls/write-block-acls.ts'
 import type { AclCreations } from './acl-creations.ts'
 import type { CutoverLink } from './cutover-link.ts'
 
-type Source = Pick<CutoverLink, 'source' | 'signal'>
+type Source = Pick<CutoverLink, 'linkId' | 'source' | 'signal'>
 type Creator = Source & { readonly creations: AclCreations }
 type Topics = readonly CutoverTopic[]
+type Presence = (acl: AclBinding) => boolean
 
 export function hasAcl(acls: readonly AclBinding[], topic: string): boolean {
   const deny = denyWrites(topic)
@@ -46,11 +48,11 @@ export function planBlock(
 /** Changes no client's access. */
 export async function prepareBlock(link: Creator, topics: Topics): Promise<string | undefined> {
   const { markers, allows } = aclsOf(topics)
-  return (await create(link, markers)) ?? (await create(link, allows))
+  return (await create(link, markers, topics)) ?? (await create(link, allows, topics))
 }
 
 export const setBlock = (link: Creator, topics: Topics): Promise<string | undefined> =>
-  create(link, aclsOf(topics).denies)
+  create(link, aclsOf(topics).denies, topics)
 
 /** Also checks the DENY entries that the source already had. */
 export const checkBlock = (link: Source, topics: Topics): Promise<string | undefined> =>
@@ -97,36 +99,49 @@ export async function findBlocks(
 }
 
 /** A cutover that took a late entry for the operator's would never lift it. */
-export function withoutLateEntries(acls: readonly AclBinding[], topics: Topics): readonly AclBinding[] {
-  const present = new Set(acls.map(aclText))
-  const { denies, allows } = aclsOf(topics)
-  const late = new Set([...denies, ...allows].filter(acl => !present.has(aclText(markerOf(acl)))).map(aclText))
+export function withoutLateEntries(acls: readonly AclBinding[], topics: Topics, linkId: Uuid): readonly AclBinding[] {
+  const late = new Set(lateEntries(presenceIn(acls), topics, linkId).flat().map(aclText))
   return acls.filter(acl => !late.has(aclText(acl)))
 }
 
-/** Deletes entries that reached the source after their block was lifted. One with a marker is of a newer cutover. */
+/** Deletes entries that reached the source after their block was lifted. */
 export async function liftLateEntries(link: Source, topics: Topics): Promise<void> {
-  const isPresent = await readAcls(link)
-  const { denies, allows } = aclsOf(topics)
-  for (const acls of [denies, allows]) {
-    const late = acls.filter(acl => isPresent(acl) && !isPresent(markerOf(acl)))
-    await link.source.admin.deleteAcls(late, link.signal)
-  }
+  for (const acls of lateEntries(await readAcls(link), topics, link.linkId))
+    await link.source.admin.deleteAcls(acls, link.signal)
 }
 
-async function readAcls({ source, signal }: Source): Promise<(acl: AclBinding) => boolean> {
-  const found = await source.describeAcls(signal)
-  const present = new Set(found.kind === 'acls' ? found.acls.map(aclText) : [])
+/** In the order of their deletion. An entry with a marker is of a newer cutover, unless it has this link's receipt. */
+function lateEntries(isPresent: Presence, topics: Topics, linkId: Uuid): AclBinding[][] {
+  const hasReceipt = (topic: string): boolean => isPresent(receiptOf(topic, linkId))
+  const isLate = (acl: AclBinding): boolean => hasReceipt(acl.resourceName) || !isPresent(markerOf(acl))
+  const { denies, allows } = aclsOf(topics)
+  const received = topics.filter(({ sourceTopic }) => hasReceipt(sourceTopic))
+  const markers = [...aclsOf(received).markers, ...receiptsOf(received, linkId)]
+  return [denies.filter(isLate), allows.filter(isLate), markers].map(acls => acls.filter(isPresent))
+}
+
+function presenceIn(acls: readonly AclBinding[]): Presence {
+  const present = new Set(acls.map(aclText))
   return acl => present.has(aclText(acl))
+}
+
+async function readAcls({ source, signal }: Source): Promise<Presence> {
+  const found = await source.describeAcls(signal)
+  return presenceIn(found.kind === 'acls' ? found.acls : [])
 }
 
 /** Lets producers write again, and keeps the entries that a late DENY depends on. */
 export const liftDenies = (link: Source, topics: Topics): Promise<string | undefined> =>
   remove(link, aclsOf(topics).denies)
 
+/** A block that stays needs none. */
+export const liftReceipts = ({ linkId, source, signal }: Source, topics: Topics): Promise<void> =>
+  source.admin.deleteAcls(receiptsOf(topics, linkId), signal)
+
 export async function liftBlock(link: Source, topics: Topics): Promise<string | undefined> {
   const { markers, allows, denies } = aclsOf(topics)
-  return (await remove(link, denies)) ?? (await remove(link, allows)) ?? (await remove(link, markers))
+  const labels = [...markers, ...receiptsOf(topics, link.linkId)]
+  return (await remove(link, denies)) ?? (await remove(link, allows)) ?? (await remove(link, labels))
 }
 
 function aclsOf(topics: Topics): Record<'markers' | 'allows' | 'denies', AclBinding[]> {
@@ -135,9 +150,12 @@ function aclsOf(topics: Topics): Record<'markers' | 'allows' | 'denies', AclBind
   return { markers: [...allows, ...denies].map(markerOf), allows, denies }
 }
 
-async function create(link: Creator, acls: readonly AclBinding[]): Promise<string | undefined> {
+const receiptsOf = (topics: Topics, linkId: Uuid): AclBinding[] =>
+  topics.flatMap(topic => (topic.createsDeny || topic.createsAllow ? receiptOf(topic.sourceTopic, linkId) : []))
+
+async function create(link: Creator, acls: readonly AclBinding[], topics: Topics): Promise<string | undefined> {
   link.signal.throwIfAborted()
-  await link.creations.send(link.source, acls)
+  await link.creations.send(link.source, acls, receiptsOf(topics, link.linkId))
   return await propagation(link, acls, 'present')
 }
 

@@ -4,6 +4,7 @@
  * markers.
  */
 
+import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverTopic } from '../../api/cutover-api.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
@@ -43,6 +44,12 @@ export const markerOf = (acl: AclBinding): AclBinding => ({
   principal: MARKER_PRINCIPAL,
   permissionType: DENY,
 })
+
+/**
+ * Every link writes the same markers. This one names its link, and shows whose request has arrived. No topic has a slash
+ * in its name, so ACL sync skips it as the marker of nothing.
+ */
+export const receiptOf = (topic: string, linkId: Uuid): AclBinding => markerOf(denyWrites(`${topic}/${linkId}`))
 
 /** True if `acls` hold the marker of this entry. */
 export function isWriteBlock(entry: AclBinding, acls: readonly AclBinding[]): boolean {
