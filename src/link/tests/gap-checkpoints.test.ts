@@ -53,20 +53,21 @@ for (const [name, interrupt] of Object.entries(interruptions)) {
   })
 }
 
-test('an offset gap waits while DescribeConfigs times out, because the source may keep tombstones more briefly', async t => {
-  const link = { 'topic.config.sync.include': 'retention.ms' }
-  const { fixture, source, contents } = await running(t, [old(0, 'a'), old(1, 'b')], 20_000, link)
-  await fixture.clock.advance(10_000)
-  await fixture.start()
-  source.batches.shift()
-  source.append(data(3, 'c=1'))
-  fixture.source.requestFailure = { failure: 'timeout', message: 'no response' }
-  await fixture.mirrorAll()
-  fixture.source.requestFailure = undefined
-  await fixture.clock.advance(2000)
-  await fixture.mirrorAll()
-  equal(contents(), '0:a=1 1:b=1 2:a= 3:c=1')
-})
+for (const failure of ['timeout', 'tls', 'login', 'advertised-listener'] as const)
+  test(`an offset gap waits while DescribeConfigs fails (${failure}), because the source may keep tombstones more briefly`, async t => {
+    const link = { 'topic.config.sync.include': 'retention.ms' }
+    const { fixture, source, contents } = await running(t, [old(0, 'a'), old(1, 'b')], 20_000, link)
+    await fixture.clock.advance(10_000)
+    await fixture.start()
+    source.batches.shift()
+    source.append(data(3, 'c=1'))
+    fixture.source.requestFailure = { failure, message: 'no response' }
+    await fixture.mirrorAll()
+    fixture.source.requestFailure = undefined
+    await fixture.clock.advance(2000)
+    await fixture.mirrorAll()
+    equal(contents(), '0:a=1 1:b=1 2:a= 3:c=1')
+  })
 
 test('a lost marker after a short restart is replaced, and has the keys checked', async t => {
   const { fixture, source, contents } = await running(t, [data(0, 'a=1'), data(1, 'b=1', by(7))])

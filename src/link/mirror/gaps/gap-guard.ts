@@ -49,7 +49,12 @@ export interface GapGuardOptions extends RepairParts {
 /** A topic that is not compacted now may have been. Its keys are checked only if that is cheap. */
 const uncompactedOffsetsMax = 1_000_000
 const configAgeMsMax = 1000
-const transientFailures: ReadonlySet<SourceFailure> = new Set(['dns', 'tcp', 'timeout', 'retriable'])
+const refusals: ReadonlySet<SourceFailure> = new Set([
+  'authorization',
+  'unsupported-version',
+  'unknown-topic',
+  'protocol',
+])
 
 /**
  * `owed`: a gap was passed without a check of the keys, for lack of credit or because the source outruns audits. It
@@ -225,9 +230,9 @@ export class GapGuard {
     const { copies, compaction, clock } = this.#options
     if (!this.#sourceCompaction || clock.monotonicMs() - this.#sourceCompaction.atMs >= configAgeMsMax) {
       const configs = await copies.source.describeTopicConfigs([copies.sourceTopic], copies.signal).catch(error => {
-        // Mirroring does not depend on DescribeConfigs, which the source may deny or lack. After a transient error,
+        // Mirroring does not depend on DescribeConfigs, which the source may deny or lack. After any other error,
         // the default would pass for the source's delete.retention.ms, and a gap could go unchecked.
-        if (!(error instanceof SourceError) || transientFailures.has(error.failure)) throw error
+        if (!(error instanceof SourceError) || !refusals.has(error.failure)) throw error
       })
       const value = compactionOf(key => configs?.get(copies.sourceTopic)?.get(key)?.value)
       this.#sourceCompaction = { value, atMs: clock.monotonicMs() }
