@@ -17,7 +17,13 @@ export type SourceFailure =
   | 'retriable'
   | 'protocol'
 
-/** A failed question to the source. The message names host, topic or api. */
+const TRANSIENT: ReadonlySet<SourceFailure> = new Set(['dns', 'tcp', 'timeout', 'advertised-listener', 'retriable'])
+
+/** True if the same request may succeed later, or at another broker. */
+export const isTransientSourceError = (error: unknown): boolean =>
+  error instanceof SourceError && TRANSIENT.has(error.failure)
+
+/** A failed request to the source. The message names host, topic or api. */
 export class SourceError extends Error {
   readonly failure: SourceFailure
 

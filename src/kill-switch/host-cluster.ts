@@ -18,7 +18,7 @@ import { perBroker } from '../client/shared-requests.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
 import { sleep, systemClock } from '../core/clock.ts'
 import { silentLogger } from '../core/logger.ts'
-import { SourceError } from '../core/source-error.ts'
+import { isTransientSourceError, SourceError } from '../core/source-error.ts'
 import { linkSchema } from '../link/config/link-schema.ts'
 import type { CallableApi } from '../network/broker-connection.ts'
 import { ErrorCode, errorName, errorOf } from '../protocol/errors.ts'
@@ -29,7 +29,6 @@ import { DescribeConfigsApi } from '../protocol/messages/32-describe-configs.ts'
 export type HostTopic = MetadataResponse['topics'][number] & { readonly name: string }
 
 const RETRY_BACKOFF_MS = 100
-const TRANSIENT_FAILURES: ReadonlySet<string> = new Set(['retriable', 'tcp', 'timeout', 'dns', 'advertised-listener'])
 
 /** An error that `HostCluster.retrying` retries. */
 export const transientError = (message: string): Error => new SourceError('retriable', message)
@@ -162,7 +161,7 @@ export class HostCluster {
       try {
         return await work()
       } catch (error) {
-        const isTransient = error instanceof SourceError && TRANSIENT_FAILURES.has(error.failure)
+        const isTransient = isTransientSourceError(error)
         if (!isTransient || systemClock.monotonicMs() >= deadlineMs) throw error
         await sleep(systemClock, RETRY_BACKOFF_MS)
       }

@@ -6,7 +6,7 @@ import type { SourceBroker } from '../../core/cluster-metadata.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import type { SecretBox } from '../../core/secret-box.ts'
-import { SourceError } from '../../core/source-error.ts'
+import { isTransientSourceError, SourceError } from '../../core/source-error.ts'
 import { BrokerConnection, type ConnectOptions } from '../../network/broker-connection.ts'
 import { ConnectionError, isRetriable } from '../../network/connection-error.ts'
 import type { Dial } from '../../network/dial.ts'
@@ -440,8 +440,5 @@ const mayBeAtLimit = (error: unknown): error is Error =>
 /** True if the connection failed, as opposed to the broker returning an error. */
 function isConnectionFailure(error: unknown): boolean {
   if (error instanceof ConnectionError) return error.kind !== 'unsupported-version' && error.kind !== 'protocol'
-  return (
-    error instanceof SourceError &&
-    ['dns', 'tcp', 'timeout', 'advertised-listener', 'retriable'].includes(error.failure)
-  )
+  return isTransientSourceError(error)
 }

@@ -14,7 +14,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { topicSettings } from '../../metadata/topic-settings.ts'
 import type { FollowerSegments } from '../../replica/replica-peers.ts'
 import { type AlterTopicConfigs, configAlterations } from '../controller-batches.ts'
-import { missingConfigs } from './fence-values.ts'
+import { hasSizeLimit } from './fence-values.ts'
 
 export interface BrokerSegmentsOptions {
   readonly controller: Pick<Controller, 'image' | 'incrementalAlterConfigs'>
@@ -63,7 +63,7 @@ export class BrokerSegments implements FollowerSegments {
 
   onTooLarge(topic: string, batchBytes: number, follower: number): void {
     const { controller, clock, logger } = this.#options
-    const isMirror = !missingConfigs(controller.image, topic).has('max.message.bytes')
+    const isMirror = hasSizeLimit(controller.image, topic)
     if (!isMirror || batchBytes <= this.#configured(topic, follower) || this.#raising.has(topic)) return
     const about = { topic, batchBytes, segmentBytes: raisedSegmentBytes(batchBytes) }
     this.#raising.add(topic)

@@ -85,11 +85,13 @@ export function missingConfigs(
   return new Map([...wanted].filter(([key, value]) => overrides.get(key) !== value))
 }
 
+export const hasSizeLimit = (image: MetadataImage, topic: string): boolean =>
+  !missingConfigs(image, topic).has('max.message.bytes')
+
 /** True if a Kafka broker leads the partition, and has the size limit of the fence. */
 export function isLedBehindFence(image: MetadataImage, topicId: Uuid, partition: number): boolean {
   const topic = image.topics.get(topicId)
-  if (!topic || !isJavaBroker(image, topic.partitions[partition]?.leader ?? -1)) return false
-  return !missingConfigs(image, topic.name).has('max.message.bytes')
+  return !!topic && isJavaBroker(image, topic.partitions[partition]?.leader ?? -1) && hasSizeLimit(image, topic.name)
 }
 
 /** The fence ACLs that the topic lacks, in creation order. */

@@ -36,6 +36,7 @@ import {
   fenceAclsOf,
   fenceConfigs,
   forwardingConfigs,
+  hasSizeLimit,
   missingAcls,
   missingConfigs,
   obsoleteAllows,
@@ -69,7 +70,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     overriddenConfigs: new Set(forwardingConfigs.keys()),
     risks: mirrors => forwardingRisks(this.#options.controller.image, mirrors),
     presentAcls: topic => fenceAclsOf(this.#options.controller.image, topic, this.#options.security).map(nameOf),
-    hasSizeLimit: topic => !missingConfigs(this.#options.controller.image, topic).has(SIZE_LIMIT),
+    hasSizeLimit: topic => hasSizeLimit(this.#options.controller.image, topic),
   }
   readonly releases: ReleaseValidator
   readonly #options: JoinedFenceOptions

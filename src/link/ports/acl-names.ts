@@ -54,7 +54,10 @@ export const formatAcl = (acl: AclBinding): string =>
   `${aclPermissionTypes[acl.permissionType]} ${aclOperations[acl.operation]} for ${acl.principal} from ${acl.host} ` +
   `on ${aclResourceTypes[acl.resourceType]} '${acl.resourceName}'`
 
-export const coversName = ({ patternType, resourceName }: AclBinding, name: string): boolean =>
+export const coversName = (
+  { patternType, resourceName }: Pick<AclBinding, 'patternType' | 'resourceName'>,
+  name: string,
+): boolean =>
   aclPatternTypes[patternType] === 'PREFIXED'
     ? name.startsWith(resourceName)
     : resourceName === '*' || resourceName === name

@@ -3,6 +3,7 @@
 import { describeAcls } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { SourceError } from '../../../core/source-error.ts'
+import { coversName } from '../../../link/ports/acl-names.ts'
 import type { AclBinding, AclRefusal } from '../../../link/ports/index.ts'
 import { AclPattern, aclKey, WILDCARD } from '../../../metadata/acl.ts'
 import { AclResource } from '../../../metadata/authorizer.ts'
@@ -12,12 +13,6 @@ import type { Command } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
 import { aclCreations, aclDeletions } from './admin-requests.ts'
 import type { Propagation } from './propagation.ts'
-
-export const coversName = (
-  { patternType, resourceName }: Pick<AclBinding, 'patternType' | 'resourceName'>,
-  name: string,
-): boolean =>
-  patternType === AclPattern.PREFIXED ? name.startsWith(resourceName) : [name, WILDCARD].includes(resourceName)
 
 export const coversTopic = (acl: AclBinding, topic: string): boolean =>
   acl.resourceType === AclResource.TOPIC && coversName(acl, topic)

@@ -1,9 +1,10 @@
 /** Which ACLs let a client write to a mirror, which keep it out, and which would lock the link out. */
 import { listed } from '../../../core/listed.ts'
+import { coversName } from '../../../link/ports/acl-names.ts'
 import type { AclBinding, AclRefusal } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS, WILDCARD } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
-import { coversName, coversTopic } from '../cache/acl-cache.ts'
+import { coversTopic } from '../cache/acl-cache.ts'
 import { clientInboxTopicName, clientStateTopicName, nodesGroupId, stateTransactionalId } from '../members/names.ts'
 
 export const EVERYONE = 'User:*'

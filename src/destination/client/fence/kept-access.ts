@@ -2,10 +2,12 @@
  * The ALLOW entries that a cluster with `allow.everyone.if.no.acl.found=true` needs. There, the first ACL on a resource
  * locks out every principal that it does not name, the nodes too. A mirror is fenced by that very rule.
  */
+
+import { coversName } from '../../../link/ports/acl-names.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS, aclKey, WILDCARD } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
-import { type AclCache, coversName, coversTopic } from '../cache/acl-cache.ts'
+import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
 import type { DefaultAccess } from './default-access.ts'
