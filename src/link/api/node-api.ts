@@ -18,6 +18,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly silentMs: number | null
   /** Set if `reason` is a gap audit or an ISR below min.insync.replicas. Older nodes omit it, like the following. */
   readonly reasonKind?: 'audit' | 'fill' | 'min-isr' | undefined
+  /** The time since the source was last known to have no more than the cluster holds. */
+  readonly unconfirmedMs?: number | undefined
   /** The age of the oldest mirrored record that no Kafka broker has. */
   readonly unreplicatedMs?: number | undefined
   /** The time since the mirror last had every record before an open transaction of the source. */

@@ -6,6 +6,8 @@ import type { LinkConfigs } from './link-configs.ts'
 import { isInbound, localProperties, opensTunnel } from './tunnel-configs.ts'
 
 const fetchLimits = ['replica.fetch.max.bytes', 'replica.fetch.response.max.bytes'] as const
+/** A mirror whose source has not confirmed its end for long counts as lagging, even if it is idle. */
+const FETCH_WAIT_MS_MAX = 5000
 
 /** How often to check the source for added partitions. */
 export const partitionSyncPeriodMs = (configs: LinkConfigs): number =>
@@ -30,7 +32,7 @@ export function connectionSettings(
         ...fetchLimits.filter(name => configs.overrides.has(name)).map(name => configs.must(name)),
       ),
       minBytes: configs.must('replica.fetch.min.bytes'),
-      waitMaxMs: configs.must('replica.fetch.wait.max.ms'),
+      waitMaxMs: Math.min(configs.must('replica.fetch.wait.max.ms'), FETCH_WAIT_MS_MAX),
       backoffMs: configs.must('replica.fetch.backoff.ms'),
       inFlightBytesMax: configs.must('fetch.max.in.flight.bytes'),
       timeoutMs: fetchTimeoutMs(configs),

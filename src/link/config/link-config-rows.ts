@@ -192,7 +192,11 @@ const fetchRows = {
     min: 0,
     doc: 'Minimum size of a fetch response. Larger values save requests and add latency.',
   }),
-  'replica.fetch.wait.max.ms': ms(500, 'How long the source waits for replica.fetch.min.bytes.', 0),
+  'replica.fetch.wait.max.ms': ms(
+    500,
+    'How long the source waits for replica.fetch.min.bytes. The link requests at most 5000, so that the lag of an idle mirror stays known.',
+    0,
+  ),
   'replica.fetch.backoff.ms': ms(1000, 'Initial backoff after a failed fetch.', 0),
   'replica.socket.timeout.ms': ms(
     30_000,

@@ -354,7 +354,15 @@ export class FakeSource implements SourceClusterFactory {
       ...source.committedFrom(offset),
       lastStableOffset: source.openSince ?? highWatermark,
     }
-    return sink.onBatches({ records, receivedMs, fetchOffset: offset, ...bounds, ...origin, ...committed })
+    return sink.onBatches({
+      records,
+      sentMs: receivedMs,
+      receivedMs,
+      fetchOffset: offset,
+      ...bounds,
+      ...origin,
+      ...committed,
+    })
   }
 
   get #lacksEpochs(): boolean {

@@ -181,7 +181,7 @@ export class MirrorPartition implements FetchSink {
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
       if (log.supervise) {
         // Its append can fill an offset gap for minutes, and the lag must show meanwhile.
-        metrics.lag.seen(batches.highWatermark, batches.receivedMs)
+        metrics.lag.seen(batches)
         await log.onFollowing?.()
       }
       await ledger.extend((isRepaired ? verifyBatches(records, context) : verified).newEpochs, before)
@@ -194,18 +194,19 @@ export class MirrorPartition implements FetchSink {
       await this.#followLogStart(batches.logStartOffset)
     } catch (error) {
       // The reported lag must keep growing while the mirror cannot append.
-      metrics.lag.seen(batches.highWatermark, batches.receivedMs)
+      metrics.lag.seen(batches)
       // A backlog with many offset gaps is appended in many steps, and an error may end each attempt.
       if (log.state().logEndOffset > before.logEndOffset) this.#backoff.reset()
       return this.#notAppended(error)
     }
     this.#backoff.reset()
-    const { highWatermark, lastStableOffset, receivedMs } = batches
-    const wallClockMs = this.#options.clock.nowMs()
+    const { highWatermark, lastStableOffset, sentMs, receivedMs } = batches
+    const { clock } = this.#options
+    const wallClockMs = Math.round(clock.nowMs() - (clock.monotonicMs() - receivedMs))
     const { logEndOffset } = log.state()
     const isHeldBack =
       isolation === 'read_committed' && lastStableOffset <= logEndOffset && logEndOffset < highWatermark
-    metrics.onResponse({ highWatermark, lastStableOffset, isHeldBack, receivedMs, wallClockMs, logEndOffset })
+    metrics.onResponse({ highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset })
     owner.onResponse(metrics.partition)
     return verified.refusal ? this.#failed(verified.refusal) : 'continue'
   }
@@ -294,7 +295,8 @@ export class MirrorPartition implements FetchSink {
       return this.#truncated(`the source ends at offset ${latest}, but the mirror has data up to ${logEndOffset}`)
     // The offset is in range again. The error came from a leader that had just been elected.
     if (earliest <= logEndOffset) return 'continue'
-    metrics.lag.seen(latest, this.#options.clock.monotonicMs())
+    const nowMs = this.#options.clock.monotonicMs()
+    metrics.lag.seen({ highWatermark: latest, sentMs: nowMs, receivedMs: nowMs })
     if (earliest === latest && !this.#isLastingEmpty(earliest)) return { retryAfterMs: 1000 }
     try {
       const skipped = await skipDeleted(this.#repairParts, {

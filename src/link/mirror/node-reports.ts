@@ -4,6 +4,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ClusterNodes, PartitionReport } from '../api/node-api.ts'
+import { boundedLagMs } from './partition/lag-clock.ts'
 
 export interface NodeReportsOptions {
   readonly nodes?: ClusterNodes | undefined
@@ -18,6 +19,8 @@ const FRESH_MS = 10_000
 interface Known {
   readonly report: PartitionReport
   readonly node: number
+  /** When the report was requested. It is no older, however long its response was delayed. */
+  readonly sentMs: number
   readonly atMs: number
 }
 
@@ -37,7 +40,8 @@ export class NodeReports {
   of(topicId: Uuid, partition: number, leader?: number): PartitionReport | undefined {
     const known = this.#known.get(nameOf(topicId, partition))
     if (!known || (leader !== undefined && known.node !== leader)) return undefined
-    return this.#options.clock.monotonicMs() - known.atMs <= FRESH_MS ? known.report : undefined
+    const nowMs = this.#options.clock.monotonicMs()
+    return nowMs - known.atMs <= FRESH_MS ? aged(known.report, Math.round(nowMs - known.sentMs)) : undefined
   }
 
   /** Why the last request to `leader` failed, or by default to any node that leads a partition of the topic. */
@@ -47,9 +51,10 @@ export class NodeReports {
     return node === undefined ? undefined : this.#requestErrors.get(node)
   }
 
-  receive(node: number, reports: readonly PartitionReport[]): void {
+  receive(node: number, reports: readonly PartitionReport[], sentMs: number): void {
     const atMs = this.#options.clock.monotonicMs()
-    for (const report of reports) this.#known.set(nameOf(report.topicId, report.partition), { report, node, atMs })
+    for (const report of reports)
+      this.#known.set(nameOf(report.topicId, report.partition), { report, node, sentMs, atMs })
   }
 
   /** Starts to poll all nodes. Idempotent. */
@@ -87,8 +92,9 @@ export class NodeReports {
   /** Never rejects. The metrics of a node that does not respond become unknown. */
   async #query(nodes: ClusterNodes, node: number): Promise<void> {
     try {
+      const sentMs = this.#options.clock.monotonicMs()
       const reports = await nodes.engine(node).reports()
-      if (this.#timer) this.receive(node, reports)
+      if (this.#timer) this.receive(node, reports, sentMs)
       this.#requestErrors.delete(node)
     } catch (error) {
       // A lag of 0 from before a crash would hide the records that the source has received since.
@@ -99,6 +105,14 @@ export class NodeReports {
       this.#requestErrors.set(node, transientError)
     }
   }
+}
+
+/** The source may have received records since the report was made. */
+function aged(report: PartitionReport, ageMs: number): PartitionReport {
+  const { lagMs, unconfirmedMs } = report
+  if (lagMs === null) return report
+  const agedMs = boundedLagMs(lagMs, (unconfirmedMs ?? lagMs) + ageMs)
+  return agedMs === lagMs ? report : { ...report, lagMs: agedMs }
 }
 
 const nameOf = (topicId: Uuid, partition: number): string => `${topicId}-${partition}`

@@ -75,7 +75,8 @@ export class OtherNodes {
   }
 
   async #call(nodes: readonly number[], call: (node: number) => Promise<readonly PartitionReport[]>): Promise<void> {
-    await Promise.all(nodes.map(async node => this.reports.receive(node, await call(node))))
+    const sentMs = this.#options.clock.monotonicMs()
+    await Promise.all(nodes.map(async node => this.reports.receive(node, await call(node), sentMs)))
   }
 }
 

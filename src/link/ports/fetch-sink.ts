@@ -35,6 +35,8 @@ export interface FetchedBatches {
   /** The broker that responded. Each replica is compacted on its own, so an offset gap says nothing about another. */
   readonly replica: number
   readonly isFromLeader: boolean
+  /** The monotonic time at which the request was sent. The offsets are no older. */
+  readonly sentMs: number
   /** The monotonic time at which the response arrived. */
   readonly receivedMs: number
   /** Returns `records` to the fetcher before `onBatches` settles, so that a long call delays no other partition. */

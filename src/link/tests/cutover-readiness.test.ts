@@ -430,7 +430,9 @@ async function afterFailedSyncs(): Promise<EngineFixture> {
 }
 
 test('the errors of an outage that has just ended do not fail the check', async () => {
-  const { ready, of } = await report(await afterFailedSyncs())
+  const fixture = await afterFailedSyncs()
+  await fixture.source.deliver()
+  const { ready, of } = await report(fixture)
   deepEqual([of('mirrors'), ready], ['', true])
 })
 
@@ -453,6 +455,7 @@ test('a group passes the check as soon as its members have left the destination'
   await round(fixture)
   match((await report(fixture)).of('groups'), /^FAILED early: .*has members at the destination/m)
   group.hasMembers = false
+  await fixture.mirrorAll()
   const { ready, of } = await report(fixture)
   equal(ready, true, of('groups'))
 })

@@ -165,6 +165,7 @@ test('a change that fails is retried with a backoff, and no rates invite produce
   const rateAfter = async (ms: number) => {
     await fixture.clock.advance(ms)
     await fixture.settle()
+    await fixture.source.deliver()
     return fixture.engine.describeMirror('west', 'orders').traffic?.forwardedRecordsPerSecond
   }
   fixture.cluster.fence.failingChanges = 50

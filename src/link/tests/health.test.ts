@@ -72,7 +72,12 @@ async function mirroring(configs: Record<string, string> = {}) {
     await fixture.clock.advance(ms)
     await fixture.settle()
   }
-  return { fixture, brokers, faults, source, produce, mirror, link, health, message, advance }
+  /** The source responds at the end, as it does every few seconds to an idle partition. */
+  const idle = async (ms: number): Promise<void> => {
+    await advance(ms)
+    await fixture.source.deliver()
+  }
+  return { fixture, brokers, faults, source, produce, mirror, link, health, message, advance, idle }
 }
 
 test('a mirror whose brokers are all in sync is healthy, with one, two or three of them', async () => {
@@ -86,8 +91,8 @@ test('a mirror whose brokers are all in sync is healthy, with one, two or three 
 })
 
 test('under load the brokers are always one fetch behind, and the mirror stays healthy', async () => {
-  const { fixture, brokers, source, produce, health, mirror, advance } = await mirroring()
-  await advance(3_600_000)
+  const { fixture, brokers, source, produce, health, mirror, advance, idle } = await mirroring()
+  await idle(3_600_000)
   for (let round = 0; round < 200; round++) {
     brokers.stuckAt = source.highWatermark
     await produce(5)
@@ -98,18 +103,43 @@ test('under load the brokers are always one fetch behind, and the mirror stays h
 })
 
 test('a burst that takes several fetches after an idle hour is not an hour of lag', async () => {
-  const { fixture, source, health, mirror, advance } = await mirroring()
-  await advance(3_600_000)
+  const { fixture, source, health, mirror, advance, idle } = await mirroring()
+  await idle(3_600_000)
   source.append(batchAt(100, 10))
   source.highWatermark = 500
+  await advance(4000)
   await fixture.source.deliver()
   await advance(200)
   deepEqual([health(), mirror().lagMax, mirror().lagMs], [['HEALTHY'], 390, 200])
   await fixture.engine.stop()
 })
 
+test('a mirror that gets no fetch response is not healthy for longer than 30 seconds, even without an error', async () => {
+  const { fixture, health, mirror, advance, idle } = await mirroring()
+  await advance(14_999)
+  deepEqual([health(), mirror().lagMs], [['HEALTHY'], 0])
+  await advance(15_000)
+  deepEqual([health(), mirror().lagMs], [['HEALTHY'], 29_999])
+  await advance(1)
+  deepEqual([health(), mirror().lagMax], [['DEGRADED', 'LAGGING'], 0])
+  await idle(0)
+  deepEqual([health(), mirror().lagMs], [['HEALTHY'], 0])
+  await fixture.engine.stop()
+})
+
+test('the end of a backlog counts as held only when a Kafka broker has it', async () => {
+  const { fixture, brokers, produce, health, mirror, advance } = await mirroring()
+  await advance(60_000)
+  brokers.stuckAt = 100
+  await produce(1000)
+  deepEqual([health(), mirror().lagMs], [['DEGRADED', 'LAGGING'], 60_000])
+  brokers.stuckAt = undefined
+  deepEqual([health(), mirror().lagMs], [['HEALTHY'], 0])
+  await fixture.engine.stop()
+})
+
 test('records that no Kafka broker has fetched are lag, and the brokers and the node are named', async () => {
-  const { fixture, brokers, produce, health, message, mirror, link, advance } = await mirroring()
+  const { fixture, brokers, produce, health, message, mirror, link, advance, idle } = await mirroring()
   const events: NumberedEvent['event'][] = []
   fixture.engine.events.subscribe(({ event }) => event.type === 'state' && events.push(event))
   brokers.stuckAt = 100
@@ -130,6 +160,7 @@ test('records that no Kafka broker has fetched are lag, and the brokers and the 
   })
   deepEqual(dry?.health, mirror().health)
   Object.assign(brokers, { inSync: [1, 2, 3], stuckAt: undefined })
+  await idle(0)
   await advance(2000)
   deepEqual([health(), link().lagMax, link().lagMsMax], [['HEALTHY'], 0, 0])
   deepEqual(
@@ -206,13 +237,13 @@ test('a partition without a leader, or led by a Kafka broker, is unhealthy and h
 })
 
 test('source partitions that the mirror lacks make its lag unknown, and affect no other mirror', async () => {
-  const { fixture, faults, health, message, mirror, link, advance } = await mirroring()
+  const { fixture, faults, health, message, mirror, link, advance, idle } = await mirroring()
   fixture.source.addTopic('payments', 1)
   await fixture.engine.createMirror('west', mirrorRequest('payments'))
   await fixture.mirrorAll()
   faults.growth = 'node 102 is fenced'
   fixture.source.growTopic('orders', 3)
-  await advance(30_000)
+  await idle(30_000)
   deepEqual([health(), health('payments')], [['UNHEALTHY', 'PARTITIONS_MISSING', 'TASK_FAILING'], ['HEALTHY']])
   match(message(), /has 3 partitions, but the mirror has 1\. .*node 102 is fenced/)
   deepEqual([mirror().lagMax, mirror().lagMs, link().lagMax], [null, null, null])
@@ -224,18 +255,18 @@ test('source partitions that the mirror lacks make its lag unknown, and affect n
 })
 
 test('a task that fails for the whole link degrades its mirrors', async () => {
-  const { fixture, health, message, link, advance } = await mirroring({ 'consumer.offset.sync.enable': 'true' })
-  await advance(30_000)
+  const { fixture, health, message, link, idle } = await mirroring({ 'consumer.offset.sync.enable': 'true' })
+  await idle(30_000)
   deepEqual([health(), link().health.level], [['DEGRADED', 'TASK_FAILING'], 'DEGRADED'])
   match(message(), /^task ConsumerOffsetSync is failing: .*selects no group/)
   await fixture.engine.stop()
 })
 
 test('an error of the link does not hide a failing task behind a healthy mirror', async () => {
-  const { fixture, health, link, advance } = await mirroring({ 'consumer.offset.sync.enable': 'true' })
+  const { fixture, health, link, idle } = await mirroring({ 'consumer.offset.sync.enable': 'true' })
   fixture.source.unreachable = { failure: 'tcp', message: 'cannot connect to source-2:9092' }
   fixture.source.onTransientError()
-  await advance(30_000)
+  await idle(30_000)
   deepEqual([link().state, link().errorMessage], ['ACTIVE', 'cannot connect to source-2:9092'])
   deepEqual(health(), ['DEGRADED', 'TASK_FAILING'])
   await fixture.engine.stop()

@@ -92,6 +92,7 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       topicId: _id,
       silentMs: _silent,
       reasonKind: _kind,
+      unconfirmedMs: _unconfirmed,
       unreplicatedMs: _waited,
       limitedBy: _limit,
       sinceHeldBackMs: _held,

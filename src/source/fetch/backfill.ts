@@ -235,7 +235,8 @@ export class Backfill {
       const topics = [{ topic: partition.topic, topicId: route.topicId, partitions: [wanted] }]
       const limits = { maxWaitMs: waitMaxMs, minBytes: 1, maxBytes: bytes }
       const isolationLevel = isolation === 'read_committed' ? 1 : 0
-      const received = this.#window.sent(clock.monotonicMs())
+      const sentMs = clock.monotonicMs()
+      const received = this.#window.sent(sentMs)
       const { response, version, release } = await connection.send(
         FetchApi,
         { replicaState: {}, ...limits, isolationLevel, topics, forgottenTopicsData: [] },
@@ -246,8 +247,9 @@ export class Backfill {
       const requested = { partition, route, fetchOffset: offset }
       const part = new ResponseIndex(response, version).find(requested)
       if (part?.errorCode !== ErrorCode.NONE || !part.records?.length) return undefined
-      received(part.records.length, clock.monotonicMs())
-      return { batches: batchesOf(part, requested, { brokerId, receivedMs: clock.monotonicMs() }, isolation), release }
+      const receivedMs = clock.monotonicMs()
+      received(part.records.length, receivedMs)
+      return { batches: batchesOf(part, requested, { brokerId, sentMs, receivedMs }, isolation), release }
     } catch (error) {
       connection.close()
       if (!signal.aborted && !isRetriable(error)) this.#suspend(messageOf(error))

@@ -49,7 +49,7 @@ const EMPTY = Buffer.alloc(0)
 export function batchesOf(
   response: PartitionResponse,
   requested: Omit<RequestedPartition, 'partition'>,
-  { brokerId, receivedMs }: { readonly brokerId: number; readonly receivedMs: number },
+  { brokerId, sentMs, receivedMs }: { readonly brokerId: number } & Pick<FetchedBatches, 'sentMs' | 'receivedMs'>,
   isolation: IsolationLevel | undefined,
 ): FetchedBatches {
   const records = response.records ?? EMPTY
@@ -64,6 +64,7 @@ export function batchesOf(
     leaderEpoch: requested.route.leaderEpoch,
     replica: brokerId,
     isFromLeader: brokerId === requested.route.leader,
+    sentMs,
     receivedMs,
   }
 }

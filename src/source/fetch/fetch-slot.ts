@@ -42,7 +42,7 @@ const GRACE_MS = 5
  */
 const SHORT_POLL_MS_MIN = 10
 const RECONNECT_BACKOFF_MS_MAX = 5000
-/** While responses are empty, a large slot repeats its request for this long without visiting its sinks. */
+/** While responses are empty, a large slot repeats its request, and visits its sinks only this often. */
 const IDLE_MS_PER_PARTITION = 20
 const IDLE_MS_MAX = 5000
 /** Sinks are told when rate limits keep the slot from a response for this long. */
@@ -194,7 +194,7 @@ export class FetchSlot {
       const request = { ...this.#session.requestFor(requested, limits, requesting), rackId: settings.clientRack ?? '' }
       const options = { version: requesting, timeoutMs: settings.fetch.timeoutMs + waitMs, signal: this.#signal }
       let sentMs = clock.monotonicMs()
-      const idleUntilMs = sentMs + Math.min(IDLE_MS_MAX, requested.length * IDLE_MS_PER_PARTITION)
+      const idleUntilMs = sentMs + Math.min(IDLE_MS_MAX - waitMs, requested.length * IDLE_MS_PER_PARTITION)
       let result = await connection.send(FetchApi, request, options)
       while (waitMs === settings.fetch.waitMaxMs && clock.monotonicMs() < idleUntilMs && this.#isSteady(requested)) {
         const repeated = this.#session.repeatIfEmpty(request, result.response)
@@ -228,7 +228,15 @@ export class FetchSlot {
       const { brokerId } = this
       const first = response.responses.flatMap(topic => topic.partitions).find(part => part.records?.length)?.records
       const batchBytes = first ? firstBatchBytes(first) : 0
-      const delivered = delivery.deliver({ brokerId, requested, responses, isThrottled, receivedMs, release: letGo })
+      const delivered = delivery.deliver({
+        brokerId,
+        requested,
+        responses,
+        isThrottled,
+        sentMs,
+        receivedMs,
+        release: letGo,
+      })
       throttle.pay(delivered)
       if (isThrottled) this.#onThrottled(response.throttleTimeMs)
       this.#window.record(delivered, {

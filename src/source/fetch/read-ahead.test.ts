@@ -42,7 +42,14 @@ function fixture(seed: number, { isRegular = false, failureRate = 0, rangeBytes 
       if (!first || random() < failureRate) return undefined
       const records = Buffer.from(log.subarray(first.at, first.at + Math.max(bytes, first.bytes.length)))
       seen.fetchedBytes += records.length
-      const marks = { highWatermark: end, lastStableOffset: end, logStartOffset: 0, leaderEpoch: 0, receivedMs: 0 }
+      const marks = {
+        highWatermark: end,
+        lastStableOffset: end,
+        logStartOffset: 0,
+        leaderEpoch: 0,
+        sentMs: 0,
+        receivedMs: 0,
+      }
       return {
         batches: { records, fetchOffset, ...marks, replica: 1, isFromLeader: true },
         release: () => records.fill(0),

@@ -17,6 +17,7 @@ export interface ReceivedFetch {
   readonly responses: SessionResponses
   /** A throttled response may omit all partitions. */
   readonly isThrottled: boolean
+  readonly sentMs: number
   readonly receivedMs: number
   /** Releases the response's memory. Called when no sink holds any of it. */
   readonly release: () => void

@@ -174,6 +174,7 @@ export class TrailingFetches {
     const isolationLevel = settings.isolation === 'read_committed' ? 1 : 0
     const request = { replicaState: {}, ...limits, isolationLevel, topics, forgottenTopicsData: [] }
     const topicIds = topics.map(({ topicId }) => topicId)
+    const sentMs = clock.monotonicMs()
     const { response, version } = await connection.send(FetchApi, request, {
       version: fetchVersionFor(connection, topicIds),
     })
@@ -182,7 +183,7 @@ export class TrailingFetches {
     return planned.map(one => {
       const part = index.find(one)
       if (part?.errorCode !== ErrorCode.NONE || !part.records?.length) return undefined
-      return batchesOf(part, one, { brokerId, receivedMs }, settings.isolation)
+      return batchesOf(part, one, { brokerId, sentMs, receivedMs }, settings.isolation)
     })
   }
 

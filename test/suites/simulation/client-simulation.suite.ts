@@ -4,14 +4,11 @@ import { test } from 'node:test'
 import { clientSimulator, simulateClient } from '../../support/simulation/client/simulate-client.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
-// CI repeats the same seeds, because about one new history in 700 finds a mirror that is HEALTHY for too long after a
-// blocked append (seed 100002944). Long runs take new ones.
-process.env['LOCKSTEP_SEED'] ??= '1'
-
 testHistories('applications see an exact mirror or a failure with a cause, and every action ends', clientSimulator, {
   count: 40,
   kept: [
     1008, 3031, 3337, 10412, 100000039, 100000043, 100000062, 100001094, 100001263, 100002069, 100002077, 100002763,
+    100002944,
   ],
   exercises: [
     'records',

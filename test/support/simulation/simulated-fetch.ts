@@ -156,6 +156,7 @@ export class SimulatedFetch {
       leaderEpoch,
       replica: 1,
       isFromLeader: true,
+      sentMs: this.#process.clock.monotonicMs(),
       receivedMs: 0,
     }
   }

@@ -6,13 +6,10 @@ import type { SimulationFixture } from './fixture.ts'
 
 /** A HEALTHY mirror holds what its source had this long ago. */
 const healthyMs = 30_000
-/**
- * From the source's response until its append has ended. The lag changes only then. An append can wait for a proposal,
- * which gives up after 23 seconds.
- */
-const appendMs = { sound: 250, bad: 10_000, proposing: 25_000 }
-/** The coordinator shows the report of another node for this long. */
-const reportMs = 10_000
+/** The time lag is an estimate until the source has not confirmed the mirror's end for this long. */
+const estimatedMs = 15_000
+/** The longest way of a response from the source, with and without faults. */
+const responseMs = { sound: 250, bad: 1000 }
 /** A SYNCED offset was read at most this long ago: two periods, and an allowance for the rounds. */
 const syncedMs = 17_000
 
@@ -56,20 +53,18 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
     // The promise covers what the source has reported.
     if (!logs[partition] && nowMs - (model.describedMs.get(theirs) ?? nowMs) < healthyMs) continue
     const end = logs[partition]?.logEndOffset ?? 0
-    const holds = (ageMs: number): boolean => {
-      const sinceMs = nowMs - ageMs - (view.lags[partition]?.isLedHere ? 0 : reportMs)
-      const marginMs =
-        sinceMs < witness.slowUntilMs ? appendMs[fixture.has('secondNode') ? 'proposing' : 'bad'] : appendMs.sound
-      return theirs.samplesSince(sinceMs - marginMs).some(({ keptEnd }) => keptEnd <= end)
-    }
+    const holds = (ageMs: number): boolean => theirs.samplesSince(nowMs - ageMs).some(({ keptEnd }) => keptEnd <= end)
     const { lag = null, lagMs = null, lastFetchTimeMs = null } = view.lags[partition] ?? {}
     const untrue = (claim: string) => `${source.name}-${partition} ${claim} at ${end} of ${theirs.highWatermark}`
     if (isHealthy && !holds(healthyMs)) yield untrue('is HEALTHY')
-    if (lagMs !== null && !holds(lagMs)) yield untrue(`reports a lag of ${lagMs} ms`)
+    const marginMs = (ageMs: number): number => responseMs[nowMs - ageMs < witness.slowUntilMs ? 'bad' : 'sound']
+    const isExact = view.lags[partition]?.isLedHere && marginMs(lagMs ?? 0) === responseMs.sound
+    if (lagMs !== null && !holds(isExact ? lagMs + responseMs.sound : Math.max(lagMs, estimatedMs)))
+      yield untrue(`reports a lag of ${lagMs} ms`)
     // The lag in records is that of the last response. This process must have received one for a partition that it leads.
     const unknownMs = view.lags[partition]?.isLedHere ? nowMs - fixture.process.startedMs : nowMs
     const ageMs = lastFetchTimeMs === null ? unknownMs : clock.nowMs() - lastFetchTimeMs
-    if (lag === 0 && !holds(ageMs)) yield untrue('reports a lag of 0')
+    if (lag === 0 && !holds(ageMs + marginMs(ageMs))) yield untrue('reports a lag of 0')
   }
 }
 

@@ -1,12 +1,23 @@
 /** Computes a mirror partition's lag, in offsets and in time, from its fetch responses. */
+import type { FetchedBatches } from '../../ports/index.ts'
 
-/** Samples kept; beyond that every second one is dropped, so old ones get coarser. */
+/** Samples kept; beyond that every second one is dropped, which can only overstate the lag. */
 const samplesMax = 64
+
+/** Longer than the source takes to confirm an idle partition, and the link coordinator to poll the report of that. */
+const UNCONFIRMED_MS_MAX = 15_000
+
+/**
+ * The time lag that operators see. The estimate assumes that nothing arrives between two fetch responses. That holds
+ * only briefly, because a blocked append, a silent source and a silent node all keep the next response away.
+ */
+export const boundedLagMs = (estimateMs: number, unconfirmedMs: number): number =>
+  unconfirmedMs < UNCONFIRMED_MS_MAX ? estimateMs : Math.max(estimateMs, unconfirmedMs)
 
 interface Sample {
   readonly highWatermark: number
-  /** Monotonic time at which the source had this high watermark. */
-  readonly atMs: number
+  /** The latest monotonic time up to which the source is known to have had no more. */
+  atMs: number
 }
 
 /**
@@ -15,13 +26,11 @@ interface Sample {
  */
 export class LagClock {
   #samples: Sample[] = []
-  #reachedAtMs: number | undefined
-  #highWatermark: number | undefined
   #seenAtMs: number | undefined
 
   /** The source's high watermark in the last response. Undefined before the first. */
   get highWatermark(): number | undefined {
-    return this.#highWatermark
+    return this.#samples.at(-1)?.highWatermark
   }
 
   /** The monotonic time of the last response. Undefined before the first. */
@@ -29,41 +38,37 @@ export class LagClock {
     return this.#seenAtMs
   }
 
-  /** Notes the high watermark of a response, even if it is lower than the previous one. */
-  seen(highWatermark: number, atMs: number): void {
-    this.#highWatermark = highWatermark
-    this.#seenAtMs = atMs
+  /**
+   * Notes the high watermark of a response, even if it is lower than the previous one. Its age counts from the request,
+   * because the response may have waited in the network, or in the socket of a frozen process.
+   */
+  seen({ highWatermark, sentMs, receivedMs }: Pick<FetchedBatches, 'highWatermark' | 'sentMs' | 'receivedMs'>): void {
+    this.#seenAtMs = receivedMs
     const last = this.#samples.at(-1)
-    if (last && last.highWatermark === highWatermark) return
-    this.#samples.push({ highWatermark, atMs })
+    if (last?.highWatermark === highWatermark) last.atMs = Math.max(last.atMs, sentMs)
+    else this.#samples.push({ highWatermark, atMs: sentMs })
     if (this.#samples.length > samplesMax) this.#samples = this.#samples.filter((_, index) => index % 2 === 0)
   }
 
-  /** Notes the mirror's log end offset after a response was appended. */
-  reached(logEndOffset: number): void {
-    const first = this.#samples.findIndex(sample => sample.highWatermark > logEndOffset)
-    const reached = first === -1 ? this.#samples : this.#samples.slice(0, first)
-    const last = reached.at(-1)
-    if (!last) return
-    // A mirror that has everything was caught up at the last response, not when that high watermark was first seen.
-    this.#reachedAtMs = first === -1 ? this.#seenAtMs : last.atMs
-    this.#samples = first === -1 ? [last] : this.#samples.slice(first)
+  /** Drops the samples that no end offset from this one on needs. */
+  forgetBelow(endOffset: number): void {
+    const index = this.#lastReached(endOffset)
+    if (index > 0) this.#samples.splice(0, index)
   }
 
   /** The offsets behind the last known high watermark. Null before the first response. */
-  lag(logEndOffset: number): number | null {
-    return this.#highWatermark === undefined ? null : Math.max(0, this.#highWatermark - logEndOffset)
+  lag(endOffset: number): number | null {
+    const { highWatermark } = this
+    return highWatermark === undefined ? null : Math.max(0, highWatermark - endOffset)
   }
 
-  /** The source has stopped responding. It may receive records unseen, so a caught-up mirror lags from `atMs` on. */
-  silentFrom(atMs: number, logEndOffset: number): void {
-    if (this.lag(logEndOffset) === 0) this.#reachedAtMs = atMs
+  /** The time since the source was last known to end at this offset or below. Null if it never was. */
+  unconfirmedMs(endOffset: number, nowMs: number): number | null {
+    const sample = this.#samples[this.#lastReached(endOffset)]
+    return sample ? Math.max(0, Math.round(nowMs - sample.atMs)) : null
   }
 
-  /** Null until the mirror has reached a high watermark. 0 while it is caught up and the source responds. */
-  lagMs(logEndOffset: number, now: { atMs: number; isResponding: boolean }): number | null {
-    if (this.#reachedAtMs === undefined) return null
-    if (now.isResponding && this.lag(logEndOffset) === 0) return 0
-    return Math.max(0, Math.round(now.atMs - this.#reachedAtMs))
+  #lastReached(endOffset: number): number {
+    return this.#samples.findLastIndex(({ highWatermark }) => highWatermark <= endOffset)
   }
 }

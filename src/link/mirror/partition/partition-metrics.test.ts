@@ -9,7 +9,14 @@ function caughtUp() {
   const state = { logStartOffset: 0, logEndOffset: 10, highWatermark: 10, leaderEpoch: 0, isEmpty: false }
   metrics.attach({ state: () => state })
   const respond = (receivedMs: number, highWatermark = 10) =>
-    metrics.onResponse({ highWatermark, lastStableOffset: highWatermark, receivedMs, wallClockMs: 0, logEndOffset: 10 })
+    metrics.onResponse({
+      highWatermark,
+      lastStableOffset: highWatermark,
+      sentMs: receivedMs,
+      receivedMs,
+      wallClockMs: 0,
+      logEndOffset: 10,
+    })
   respond(1000)
   return { metrics, respond }
 }
@@ -20,7 +27,7 @@ test('the time lag grows from the first throttle until the next response, withou
   metrics.throttled(8000)
   const { lag, lagMs, reason, limitedBy } = metrics.progressAt(9000)
   deepEqual({ lag, lagMs, reason, limitedBy }, { lag: 0, lagMs: 4000, reason: null, limitedBy: 'SOURCE_QUOTA' })
-  equal(metrics.lagsAt(9000).lagMs, 4000)
+  equal(metrics.lagsAt(9000).lagMs, 8000)
   respond(10_000)
   equal(metrics.progressAt(20_000).lagMs, 0)
   equal(metrics.progressAt(20_000).limitedBy, undefined)
@@ -29,8 +36,20 @@ test('the time lag grows from the first throttle until the next response, withou
 test('records that the throttle withheld count from its start', () => {
   const { metrics, respond } = caughtUp()
   metrics.throttled(5000)
-  respond(15_000, 500)
-  equal(metrics.progressAt(16_000).lagMs, 11_000)
+  respond(14_000, 500)
+  equal(metrics.progressAt(15_000).lagMs, 10_000)
+})
+
+test('the time for which an append kept the next response away counts as lag', () => {
+  const { metrics, respond } = caughtUp()
+  respond(29_000, 500)
+  equal(metrics.progressAt(31_000).lagMs, 30_000)
+})
+
+test('the wait for a silent source counts as lag when its fetch times out', () => {
+  const { metrics } = caughtUp()
+  metrics.silent('no response', 31_000)
+  equal(metrics.progressAt(32_000).lagMs, 31_000)
 })
 
 test('a response that was received before the throttle does not end it', () => {
@@ -51,7 +70,7 @@ test('an outage or a pause does not reset the time lag of a partition that alrea
   const paused = caughtUp().metrics
   paused.onFetchStopped(5000)
   paused.silent('no response', 60_000)
-  equal(paused.lagsAt(61_000).lagMs, 56_000)
+  equal(paused.progressAt(61_000).lagMs, 60_000)
 
   const denied = caughtUp().metrics
   denied.transientError = 'not authorized'

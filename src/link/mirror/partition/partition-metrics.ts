@@ -5,7 +5,7 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { MirrorLogState, RateLimit } from '../../ports/index.ts'
-import { LagClock } from './lag-clock.ts'
+import { boundedLagMs, LagClock } from './lag-clock.ts'
 import { minIsrProblem, readableEnd } from './min-isr.ts'
 import { ReplicationClock } from './replication-clock.ts'
 import { type ForwardedProducerTest, TrafficMeter } from './traffic-meter.ts'
@@ -40,6 +40,7 @@ export type PartitionProgress = Pick<
   PartitionReport,
   | 'lag'
   | 'lagMs'
+  | 'unconfirmedMs'
   | 'behindMs'
   | 'stableLag'
   | 'sinceHeldBackMs'
@@ -100,7 +101,7 @@ export class PartitionMetrics {
   #startedAtMs: number | undefined
   /** The last response left nothing to fetch. */
   #isCaughtUp = false
-  /** When a response last found the partition caught up. An idle partition gets none, but does not fall behind. */
+  /** Until when the partition is assumed to have been caught up. An idle one gets a response only every few seconds. */
   #caughtUpAtMs = Number.NEGATIVE_INFINITY
 
   /** `brokers` is absent if the destination reports no replication. */
@@ -156,6 +157,7 @@ export class PartitionMetrics {
     lastStableOffset: number
     /** The mirror has all that its isolation level lets it read, and the source has more. */
     isHeldBack?: boolean
+    sentMs: number
     receivedMs: number
     wallClockMs: number
     logEndOffset: number
@@ -166,10 +168,10 @@ export class PartitionMetrics {
     const sinceMs = this.#heldBack?.offset === offset ? this.#heldBack.sinceMs : lastMs
     this.#heldBack = response.isHeldBack ? { offset, sinceMs, lastMs } : undefined
     if (response.isHeldBack) this.#heldBackAtMs = lastMs
-    if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = response.receivedMs
-    this.lag.seen(response.highWatermark, response.receivedMs)
+    this.#assumeCaughtUpUntil(response.receivedMs)
+    this.lag.seen(response)
     const log = this.logState()
-    this.lag.reached(log?.underMinIsr ? log.highWatermark : response.logEndOffset)
+    if (log) this.lag.forgetBelow(Math.min(log.highWatermark, this.#heldEnd(log) ?? -1))
     this.#isCaughtUp = log !== undefined && readableEnd(log) >= response.highWatermark
     this.#startedAtMs ??= response.receivedMs
     if (this.#brokers) {
@@ -202,7 +204,7 @@ export class PartitionMetrics {
 
   /** Called after a pause, a failure or a stop. */
   onFetchStopped(atMs: number): void {
-    this.#unseenFrom(atMs)
+    this.#assumeCaughtUpUntil(atMs)
     this.#isFetching = false
     this.silentSinceMs = undefined
     this.traffic.reset()
@@ -210,22 +212,20 @@ export class PartitionMetrics {
 
   /** The source's leader did not respond. */
   silent(message: string, atMs: number): void {
-    this.#unseenFrom(atMs)
+    this.#assumeCaughtUpUntil(atMs)
     this.transientError = message
     this.silentSinceMs ??= atMs
   }
 
   /** A rate limit delays the next fetch. That is no error, but the time lag grows until the next response. */
   throttled(atMs: number): void {
-    if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = atMs
-    this.#unseenFrom(atMs)
+    this.#assumeCaughtUpUntil(atMs)
     this.#throttledAtMs = atMs
   }
 
   /** A partition that already saw nothing of its source keeps its time lag, which would otherwise start again at 0. */
-  #unseenFrom(atMs: number): void {
-    const log = this.logState()
-    if (log && this.#isUpToDate) this.lag.silentFrom(atMs, readableEnd(log))
+  #assumeCaughtUpUntil(atMs: number): void {
+    if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = atMs
   }
 
   /** The limit that has kept the partition from a fetch response, if any. */
@@ -247,32 +247,42 @@ export class PartitionMetrics {
     return this.#isFetching && this.silentSinceMs === undefined && this.#transientError === undefined
   }
 
-  /** Of this node's own log, both from the same moment. The time is never understated, since gap audits rely on it. */
+  /** Of this node's own log, both from the same moment. Gap audits rely on the time of a partition that is behind. */
   lagsAt(atMs: number): Pick<PartitionReport, 'lag' | 'lagMs'> {
     const log = this.logState()
     if (!log) return { lag: null, lagMs: null }
     const end = readableEnd(log)
-    return { lag: this.lag.lag(end), lagMs: this.lag.lagMs(end, { atMs, isResponding: this.#isUpToDate }) }
+    const [lag, unconfirmedMs] = [this.lag.lag(end), this.lag.unconfirmedMs(end, atMs)]
+    return {
+      lag,
+      lagMs: unconfirmedMs && lag === 0 && this.#isUpToDate ? boundedLagMs(0, unconfirmedMs) : unconfirmedMs,
+    }
+  }
+
+  /** The end of what the cluster holds. Undefined while the position of the Kafka brokers is unknown. */
+  #heldEnd(log: MirrorLogState): number | undefined {
+    const brokersEnd = this.#brokers ? this.#brokers.end() : log.logEndOffset
+    return brokersEnd === undefined ? undefined : Math.min(readableEnd(log), brokersEnd)
   }
 
   /** The lag that operators see. If the destination reports replication, it is the lag of the Kafka brokers. */
   progressAt(atMs: number): PartitionProgress {
     const log = this.logState()
     const brokersEnd = this.#brokers ? this.#brokers.end() : log?.logEndOffset
-    const end = log && brokersEnd !== undefined ? Math.min(readableEnd(log), brokersEnd) : undefined
+    const end = log && this.#heldEnd(log)
     if (brokersEnd !== undefined) this.#replication.replicated(brokersEnd)
     const unreplicatedMs = log && brokersEnd === log.logEndOffset ? 0 : this.#replication.waitedMs(atMs)
-    const ownMs = log ? this.lag.lagMs(readableEnd(log), { atMs, isResponding: this.#isUpToDate }) : null
-    const lagMs =
-      ownMs === null || end === undefined
-        ? null
-        : Math.max(unreplicatedMs, Math.min(ownMs, Math.round(atMs - this.#caughtUpAtMs)))
+    const ownMs = this.lagsAt(atMs).lagMs
+    const unconfirmedMs = end === undefined ? null : this.lag.unconfirmedMs(end, atMs)
+    const estimateMs = Math.max(unreplicatedMs, Math.min(ownMs ?? 0, Math.round(atMs - this.#caughtUpAtMs)))
+    const lagMs = unconfirmedMs === null ? null : boundedLagMs(estimateMs, unconfirmedMs)
     const stable = this.#lastStableOffset
     // Without a broker's position, the node may have been fetching for long before the brokers fell behind.
     const boundMs = ownMs === null ? Math.round(atMs - (this.#startedAtMs ?? atMs)) : Math.max(ownMs, unreplicatedMs)
     return {
       lag: end === undefined ? null : this.lag.lag(end),
       lagMs,
+      unconfirmedMs: unconfirmedMs ?? undefined,
       behindMs: lagMs === null && this.#startedAtMs !== undefined ? boundMs : undefined,
       stableLag: end === undefined || stable === undefined ? null : Math.max(0, stable - end),
       sinceHeldBackMs: this.#heldBackAtMs === undefined ? undefined : Math.round(atMs - this.#heldBackAtMs),

@@ -79,7 +79,8 @@ export class PartitionWatch {
   judge(sourceEnd: number): void {
     const { metrics, pipeline, report, clock } = this.#options
     // No fetch response updates the lag during an audit.
-    if (metrics.isAuditing && sourceEnd >= 0) metrics.lag.seen(sourceEnd, clock.monotonicMs())
+    if (metrics.isAuditing && sourceEnd >= 0)
+      metrics.lag.seen({ highWatermark: sourceEnd, sentMs: this.#checkedAtMs, receivedMs: clock.monotonicMs() })
     if (metrics.isAuditing || this.#idleMs < this.#idleLimitMs) return
     const logEnd = metrics.logState()?.logEndOffset
     if (logEnd === undefined || logEnd !== this.#logEnd || !pipeline.isWanted) return this.excuse()

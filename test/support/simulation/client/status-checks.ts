@@ -7,10 +7,6 @@ import { LINK } from './plan.ts'
 import type { Site } from './site.ts'
 
 const HEALTHY_MS = 30_000
-/** A fetch waits at the source, and the report of its result travels to the link coordinator. */
-const REPORT_MS = 4000
-/** The link coordinator keeps the last report of a node that does not respond for this long. */
-const SILENT_REPORT_MS = 10_000
 
 interface Cause {
   readonly reason: RegExp
@@ -76,7 +72,7 @@ export async function checkStatus(site: Site, mirror: Mirror): Promise<void> {
     for (const partition of mirror.partitions) checkLag(mirror, partition, { view, reports })
     if (view.health.level === 'HEALTHY') checkHealthy(site, mirror, `${reports} ${JSON.stringify(view.lags)} as`)
     for (const row of offsets ? engine.listGroupOffsets(LINK) : []) {
-      if (row.topic !== mirror.name || row.state !== 'SYNCED' || site.hadDeposedCommit) continue
+      if (row.topic !== mirror.name || row.state !== 'SYNCED') continue
       // A later sync may have committed, and not have its response yet.
       const held = offsets?.get(row.partition) ?? -1
       assert(held >= row.sourceOffset, `${reports} ${JSON.stringify(row)}, but the group has offset ${held}`)
@@ -101,16 +97,9 @@ function checkLag(
 }
 
 function checkHealthy(site: Site, mirror: Mirror, reports: string): void {
-  const mayBeSilent = ['freeze', 'suspension', 'unreachable'].some(fault =>
-    site.hadFault(fault, site.elapsedMs - SILENT_REPORT_MS),
-  )
   // A node measures the lag on its monotonic clock, which misses a suspension.
   const suspendedMs = site.elapsedMs - Math.min(...site.nodes.map(({ clock }) => clock.monotonicMs()))
-  // A fetch response that has waited in the socket of a frozen node counts from the end of the freeze.
-  const frozenMs = Math.max(
-    ...site.nodes.map(({ clock }) => clock.frozenMsSince(site.elapsedMs - HEALTHY_MS - REPORT_MS)),
-  )
-  const ageMs = HEALTHY_MS + REPORT_MS + (mayBeSilent ? SILENT_REPORT_MS : 0) + suspendedMs + frozenMs
+  const ageMs = HEALTHY_MS + suspendedMs
   site.count('HEALTHY reports')
   for (const partition of mirror.partitions) {
     const { source } = partition

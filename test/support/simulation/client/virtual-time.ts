@@ -102,7 +102,6 @@ export class ProcessClock implements Clock {
   readonly #time: Clock
   #frozen: { readonly held: (() => void)[]; readonly stoppedAtMs: number | undefined } | undefined
   #lostMs = 0
-  readonly #freezes: { readonly fromMs: number; toMs: number }[] = []
 
   constructor(time: Clock) {
     this.#time = time
@@ -145,13 +144,7 @@ export class ProcessClock implements Clock {
 
   /** The monotonic clock runs on under SIGSTOP, and stops in a suspended virtual machine. */
   freeze({ stopsClock }: { readonly stopsClock: boolean }): void {
-    if (!this.#frozen) this.#freezes.push({ fromMs: this.#time.monotonicMs(), toMs: Number.NEGATIVE_INFINITY })
     this.#frozen ??= { held: [], stoppedAtMs: stopsClock ? this.#time.monotonicMs() : undefined }
-  }
-
-  /** The length of the freezes that have ended at this time or later. */
-  frozenMsSince(sinceMs: number): number {
-    return this.#freezes.reduce((sum, { fromMs, toMs }) => sum + (toMs >= sinceMs ? toMs - fromMs : 0), 0)
   }
 
   /** The held events keep their order, and each gets its own turn. */
@@ -159,7 +152,6 @@ export class ProcessClock implements Clock {
     const frozen = this.#frozen
     if (!frozen) return
     const event = frozen.held.shift()
-    Object.assign(this.#freezes.at(-1) ?? {}, { toMs: this.#time.monotonicMs() })
     this.#lostMs = this.#time.monotonicMs() - this.monotonicMs()
     if (!event) this.#frozen = undefined
     else {
