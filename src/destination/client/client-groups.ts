@@ -12,7 +12,7 @@ export interface ClientGroupsOptions {
   readonly client: KafkaClient
   /** False unless this node is the link coordinator. */
   readonly mayWrite: () => boolean
-  readonly commits: Pick<ChangesInFlight, 'track' | 'outlastLost'>
+  readonly commits: Pick<ChangesInFlight, 'track'>
   readonly clock: Clock
   readonly random: Random
 }
@@ -21,10 +21,6 @@ type ClientGroups = Pick<DestinationAdapter, 'groups' | 'commitGroupOffsets' | '
   readonly shareGroups: DestinationGroups
 }
 
-/**
- * The engine reads a group before it commits, and takes an offset that it did not write last for a client's. A read
- * therefore waits for lost commits, or a late one would rewind the group and end its sync with a conflict.
- */
 export function clientGroups({ client, commits, ...options }: ClientGroupsOptions): ClientGroups {
   const cluster = { kafkaBrokers: () => client.pool.brokers }
   const brokers = { ...client.connections, open: (brokerId: number) => client.pool.connectTo(brokerId) }
@@ -33,14 +29,14 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
   return {
     groups: {
       groupIds: () => listGroupIds({ cluster, kind: 'committing' }, brokers),
-      offsets: groupId => commits.outlastLost().then(() => requests.read(groupId)),
+      offsets: groupId => requests.read(groupId),
       get retentionMs() {
         return retentionMs()
       },
     },
     shareGroups: {
       groupIds: () => listGroupIds({ cluster, kind: 'share' }, brokers),
-      offsets: groupId => commits.outlastLost().then(() => requests.readShareStarts(groupId)),
+      offsets: groupId => requests.readShareStarts(groupId),
     },
     commitGroupOffsets: (groupId, offsets) => requests.commit(groupId, offsets),
     setShareGroupOffsets: (groupId, offsets) => requests.setShareStarts(groupId, offsets),

@@ -213,6 +213,25 @@ test('a coordinator that moved or died is looked for again', async () => {
   strictEqual((await given).kind, 'retriable')
 })
 
+test('a group is not read until its commit without a response is too old to arrive', async () => {
+  const { groups, coordinator, brokers, clock, responsesOf } = fixture()
+  coordinator.set('g', 1).set('other', 1)
+  const { OffsetCommitRequest: commit, ...others } = responsesOf(1)
+  let attempts = 0
+  const losingFirst = (request: OffsetCommitRequest) => (attempts++ === 0 ? undefined : commit(request))
+  brokers.responses.set(1, { ...others, OffsetCommitRequest: losingFirst })
+  const retried = groups.commit('g', [offset])
+  for (let second = 0; second < 2; second++) await clock.advance(1000)
+  deepStrictEqual(await retried, { kind: 'committed' })
+  const read: string[] = []
+  const reads = ['g', 'other'].map(group => groups.read(group).then(() => read.push(group)))
+  await reads[1]
+  await clock.advance(7000)
+  deepStrictEqual(read, ['other'])
+  await clock.advance(3000)
+  await reads[0]
+})
+
 test('a link coordinator that was deposed commits nothing more, not even what it had begun', async () => {
   const { groups, coordinator, commits, may, clock } = fixture()
   coordinator.set('g', 1)

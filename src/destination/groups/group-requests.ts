@@ -11,6 +11,7 @@ import {
   shareGroupHasMembers,
 } from '../../client/group-requests.ts'
 import { type BrokerCall, type Connection, type Connections, perBroker } from '../../client/shared-requests.ts'
+import { sleep } from '../../core/clock.ts'
 import {
   type DestinationGroup,
   type GroupCommit,
@@ -33,7 +34,7 @@ interface GroupRequestsOptions extends GroupCoordinatorsOptions {
 
 /** These versions identify topics by name. */
 const OFFSET_COMMIT = { min: 2, max: 9 }
-/** The longest that a commit is in flight. A new link coordinator waits this long before it stops a mirror. */
+/** The longest that a commit is in flight. A new link coordinator waits this long for those of its predecessor. */
 const COMMIT_MS = 10_000
 
 /** Concurrent reads share their requests. A read never rejects. */
@@ -41,6 +42,8 @@ export class GroupRequests {
   readonly #options: GroupRequestsOptions
   readonly #coordinators: GroupCoordinators
   readonly #lanes: ConnectionLanes
+  /** By group: resolves when its last commit without a response is too old to arrive. */
+  readonly #lostCommits = new Map<string, Promise<void>>()
   readonly #offsets: BrokerCall<string, PartitionOffset[]>
   readonly #hasMembers: BrokerCall<string, boolean>
   readonly #shareOffsets: BrokerCall<string, PartitionOffset[]>
@@ -57,6 +60,7 @@ export class GroupRequests {
   }
 
   async read(groupId: string): Promise<DestinationGroup> {
+    await this.#lostCommits.get(groupId)
     const result = await this.#coordinators.send(groupId, id =>
       Promise.all([this.#offsets(id, groupId), this.#hasMembers(id, groupId)]),
     )
@@ -64,6 +68,7 @@ export class GroupRequests {
   }
 
   async readShareStarts(groupId: string): Promise<DestinationGroup> {
+    await this.#lostCommits.get(groupId)
     const result = await this.#coordinators.send(groupId, id =>
       Promise.all([this.#shareOffsets(id, groupId), this.#hasShareMembers(id, groupId)]),
     )
@@ -90,9 +95,23 @@ export class GroupRequests {
     return this.#coordinators.send(groupId, brokerId =>
       this.#lanes.run(brokerId, connection => {
         if (!this.#options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
-        return this.#options.track?.(() => send(connection)) ?? send(connection)
+        return (this.#options.track?.(() => send(connection)) ?? send(connection)).catch(error => {
+          if (!(error instanceof BrokerError)) this.#noteLostCommit(groupId)
+          throw error
+        })
       }),
     )
+  }
+
+  /**
+   * The engine reads a group before it commits, and takes an offset that it did not write last for a client's. A read
+   * therefore waits for lost commits, or a late one would rewind the group and end its sync with a conflict.
+   */
+  #noteLostCommit(groupId: string): void {
+    const tooOld = sleep(this.#options.clock, COMMIT_MS).then(() => {
+      if (this.#lostCommits.get(groupId) === tooOld) this.#lostCommits.delete(groupId)
+    })
+    this.#lostCommits.set(groupId, tooOld)
   }
 }
 

@@ -58,6 +58,8 @@ export class TwoNodes {
   readonly older = new Set<NodeId>()
   /** False while no other replica is in sync. */
   canElect = true
+  /** How long a request of a deposed coordinator can still arrive. */
+  lateRequestsMs = 0
   /** Calls to other nodes, in order. */
   readonly calls: string[] = []
   readonly #batches: (readonly StateRecord[])[] = []
@@ -208,7 +210,9 @@ export class TwoNodes {
           reader.listeners.add(listener)
           return () => reader.listeners.delete(listener)
         },
-        lateRequestsMs: 0,
+        get lateRequestsMs() {
+          return nodes.lateRequestsMs
+        },
         get position() {
           return reader.replayed
         },

@@ -16,11 +16,6 @@ export interface OperationContext extends EngineParts {
   readonly linkDeletions: Map<LinkRecord['linkId'], Promise<string[]>>
   /** Resolves when one reconciler round has applied the current records. */
   reconcile(): Promise<void>
-  /**
-   * Resolves when no write of an earlier link coordinator can still arrive. Such a write could undo the offset clamp or
-   * the release of a stop.
-   */
-  undisturbed(): Promise<void>
   /** Resolves when the current state is published to other clusters. */
   published(): Promise<void>
 }

@@ -58,6 +58,11 @@ export interface EngineParts {
   readonly forwarding: { drain(topicId: Uuid): Promise<void> }
   /** True if this node is the link coordinator. Other nodes only mirror the partitions that they lead. */
   readonly coordinates: () => boolean
+  /**
+   * Resolves when no write of an earlier link coordinator can still arrive. Such a write could undo a synced offset,
+   * the offset clamp or the release of a stop.
+   */
+  readonly undisturbed: () => Promise<void>
   /** How long a reverse waits for transactions that are open in the topic. */
   readonly reverseTransactionWaitMs: number
   readonly clock: Clock

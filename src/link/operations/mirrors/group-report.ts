@@ -13,7 +13,10 @@ import { type GroupComparison, type GroupsBehind, groupsBehind } from '../../tas
 import { rewindReason } from '../../tasks/groups/plan-group.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'runtime'>
+type Context = Pick<
+  OperationContext,
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'runtime' | 'undisturbed'
+>
 
 /** A reverse waits this long for a group coordinator of the source that is loading or being replaced. */
 const COORDINATOR_WAIT_MS = 5000

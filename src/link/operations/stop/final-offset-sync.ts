@@ -25,7 +25,7 @@ import { checkGroupOffsets } from './check-group-offsets.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime'
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime' | 'undisturbed'
 >
 
 /** A source that has not responded by then counts as dead. */
@@ -46,6 +46,8 @@ export async function syncOffsetsForFailover(
   const scope = scopeOf(context, link, topics)
   if (!scope) return row => row
   const { mirrors, states, partsOf } = scope
+  // This wait would use up the time limits of the sync. The stop needs it anyway.
+  if (context.desired.groupsWrittenBy(link.linkId).length > 0) await context.undisturbed()
   const sequence = states.nextSequence()
   const upkeep = withDeadline(context.clock, FIRST_RESPONSE_MS, signal =>
     Promise.all(partsOf(signal).map(parts => keepGroupOffsets(parts, mirrors, { checksAll: true }))),

@@ -125,9 +125,7 @@ async function compareGroup(
   byTopic: ReadonlyMap<string, GroupsBehind>,
 ): Promise<void> {
   // A sync may commit during the read. Only what was committed before it can have been replaced by a client.
-  const committed = new Set(
-    desired.groupOffsets(linkId, group).filter(own => states.of(group, placeText(own))?.syncedOffset === own.offset),
-  )
+  const committed = new Set(desired.groupOffsets(linkId, group).filter(own => states.isCommitted(group, own)))
   const here = await kind.here(destination, group)
   // A group that cannot be read is not known to be in sync.
   const { offsets = [], hasMembers = false } = here.kind === 'offsets' ? here : {}

@@ -3,6 +3,7 @@
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { KeyedQueues } from '../../state/keyed-queues.ts'
+import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import { GroupActivity } from './group-activity.ts'
 import type { GroupKind } from './group-kinds.ts'
 import { placeText, type Rewind, type SourceCommit } from './plan-group.ts'
@@ -56,6 +57,11 @@ export class GroupSyncStates {
 
   of(group: string, place: string): GroupOffsetStatus | undefined {
     return this.#groups.get(group)?.get(place)
+  }
+
+  /** True if this link coordinator has committed the recorded offset, and has the response. */
+  isCommitted(group: string, own: WrittenOffset): boolean {
+    return this.of(group, placeText(own))?.syncedOffset === own.offset
   }
 
   rowsOf(group: string): (readonly [string, GroupOffsetStatus])[] {

@@ -5,7 +5,6 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
 import type { GroupCommit } from '../../ports/index.ts'
-import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { GroupKind } from './group-kinds.ts'
@@ -23,7 +22,7 @@ export interface GroupToSync {
 }
 
 export interface WriteGroupParts
-  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock'> {
+  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'undisturbed'> {
   readonly linkId: Uuid
   readonly kind: GroupKind
   /** The filters can change while a round runs. */
@@ -49,13 +48,17 @@ const heldStates: ReadonlySet<GroupSyncState> = new Set(['SYNCED', 'CLAMPED', 'I
  * Runs in the group's turn. A stop waits for the turns before it, so nothing is written to a stopped topic. Rejects if
  * the group cannot be read or written. A group that is in use or in conflict is not an error.
  */
-export function writeGroup(parts: WriteGroupParts, group: GroupToSync, topics: SyncedTopics): Promise<void> {
-  const { states, filtersNow } = parts
+export async function writeGroup(parts: WriteGroupParts, group: GroupToSync, topics: SyncedTopics): Promise<void> {
+  const { states, filtersNow, desired, linkId } = parts
+  // An earlier link coordinator may still be committing the offsets that it has recorded. If that commit arrived after
+  // the link had recorded newer ones, it would rewind the group and look like a client's.
+  if (!desired.groupOffsets(linkId, group.group).every(own => states.isCommitted(group.group, own)))
+    await abortable(parts.undisturbed(), parts.signal)
   const report = reporter(parts, group, topics)
   const isCurrent = (offset: WantedOffset) =>
     topics.isSynced(offset.topic, offset.partition) &&
     offset.commit.sequence >= (states.of(group.group, placeText(offset))?.commit.sequence ?? 0)
-  return states.turns.run(group.group, async () => {
+  await states.turns.run(group.group, async () => {
     parts.signal.throwIfAborted()
     if (!isSelectedFor(filtersNow(), group.sourceGroup, topics.topicType)) return
     for (const offset of group.waiting.filter(isCurrent))
@@ -81,8 +84,7 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
     throw new Error(found.message)
   }
   const known = { here: found.offsets, written: desired.groupOffsets(linkId, group) }
-  const isCommitted = (own: WrittenOffset) => states.of(group, placeText(own))?.syncedOffset === own.offset
-  const plan = planGroup({ ...known, wanted, isCommitted })
+  const plan = planGroup({ ...known, wanted, isCommitted: own => states.isCommitted(group, own) })
   // An earlier commit of the same offset would pass for this one. If this one failed, the offset that it was to replace
   // would then look like a client's.
   const present = new Map(found.offsets.map(here => [placeText(here), here.offset]))

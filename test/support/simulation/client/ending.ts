@@ -25,9 +25,6 @@ export async function unsettled(site: Site, operator: Operator): Promise<string 
     else if (operator.linkDeletion === 'requested') operator.alter('failover', refusing, { acceptFillers: true })
     return 'the link is not deleted'
   }
-  // The sync of a new link coordinator does not wait for the last commit of its predecessor, and reports a conflict.
-  const isRewound = site.hadDeposedCommit && !operator.linkDeletion
-  if (isRewound && engine.listGroupOffsets(LINK).some(({ state }) => state === 'CONFLICT')) operator.adoptGroup()
   const missing: string[] = []
   for (const mirror of site.mirrors) {
     const view = viewOf(engine, mirror)

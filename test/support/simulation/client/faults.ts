@@ -48,8 +48,8 @@ export class Faults {
       this.#spring(request, true)
     }
     destination.onArrival = request => {
-      if (apiName(request) === 'OffsetCommit')
-        site.hadDeposedCommit ||= site.nodes.some(({ clock, engine }) => clock !== request.sender && engine?.ready)
+      const isDeposed = site.nodes.some(({ clock, engine }) => clock !== request.sender && engine?.ready)
+      if (apiName(request) === 'OffsetCommit' && isDeposed) site.count('commits of deposed coordinators')
       if (site.plan.has('producerExpiry') && WRITES.has(apiName(request)) && site.random() < 0.5)
         this.#expireProducers()
       if (site.elapsedMs - request.beganMs <= site.plan.requestTimeoutMs) return

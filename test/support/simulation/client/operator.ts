@@ -3,7 +3,7 @@ import { messageOf } from '../../../../src/core/errors.ts'
 import type { MirrorActionOptions } from '../../../../src/core/mirror-actions.ts'
 import type { Engine } from '../../../../src/link/engine.ts'
 import type { Mirror } from './mirror.ts'
-import { type Feature, GROUP, LINK } from './plan.ts'
+import { type Feature, LINK } from './plan.ts'
 import type { Site } from './site.ts'
 import type { ProcessClock } from './virtual-time.ts'
 
@@ -82,11 +82,6 @@ export class Operator {
         if (isStop && errorCode === null) mirrors[names.indexOf(mirrorTopicName)]?.accepted.add('stop')
       return rows.map(({ errorMessage }) => errorMessage ?? 'accepted').join('; ')
     })
-  }
-
-  adoptGroup(): void {
-    this.#site.count('adopted groups')
-    this.#send('adopt the group', engine => engine.adoptGroup(LINK, GROUP))
   }
 
   /** It fails all mirrors over. */

@@ -11,8 +11,6 @@ export class Site extends Chronicle {
   readonly destination = new SimulatedBroker(this.time, this.random)
   readonly nodes: SimulatedNode[] = []
   readonly mirrors: Mirror[] = []
-  /** True once an OffsetCommit of a former link coordinator has arrived while another node had that role. */
-  hadDeposedCommit = false
 
   /** The engine of a node that believes that it is the link coordinator. */
   get coordinator(): Engine | undefined {
