@@ -39,6 +39,28 @@ test('the first batch comes however large it is, further ones only within the li
   await bench.close()
 })
 
+test('slow reads end a response early, so that it arrives before the client times out', async t => {
+  const bench = new PartitionBench()
+  const targets = []
+  for (const topic of ['a', 'b', 'c', 'd', 'e']) {
+    const partition = await bench.open({ topic })
+    await append(bench, partition)
+    const read = partition.log.read.bind(partition.log)
+    t.mock.method(partition.log, 'read', (request: Parameters<typeof read>[0]) => {
+      bench.clock.skip(800)
+      return read(request)
+    })
+    targets.push(target(partition))
+  }
+  const fetched = await fetchFromLog(bench, query(targets), bench.clock)
+  deepStrictEqual(fetched.map(offsets), [[0], [0], [0], [], []])
+  deepStrictEqual(
+    fetched.map(({ errorCode, highWatermark }) => [errorCode, highWatermark]),
+    targets.map(() => [0, 1]),
+  )
+  await bench.close()
+})
+
 test('offsets outside of the log are refused, its end is empty', async () => {
   const bench = new PartitionBench()
   const partition = await bench.open()

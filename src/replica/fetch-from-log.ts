@@ -4,6 +4,12 @@ import { boundOf, type FetchQuery, type PartitionSource } from './fetch-query.ts
 import { awaitNews } from './fetch-wait.ts'
 import { type FetchedPartition, type PartitionRead, readPartition } from './read-partition.ts'
 
+/**
+ * Once a pass over the partitions has taken this long, it reads no more records. On a slow disk or a busy node, the
+ * first fetch of a follower with hundreds of partitions would otherwise time out, and so would each of its retries.
+ */
+const READING_MS_MAX = 2000
+
 /** Returns one result per target, in request order. A partition's error is part of its result. */
 export async function fetchFromLog(
   source: PartitionSource,
@@ -11,13 +17,13 @@ export async function fetchFromLog(
   clock: Clock,
 ): Promise<FetchedPartition[]> {
   const deadlineMs = clock.monotonicMs() + query.maxWaitMs
-  let reads = await readAll(source, query)
+  let reads = await readAll(source, query, { clock })
   for (;;) {
     const remainingMs = deadlineMs - clock.monotonicMs()
     if (remainingMs <= 0 || query.signal.aborted || isComplete(reads, query)) break
     const snapshots = reads.map(read => read.snapshot).filter(snapshot => snapshot !== undefined)
     const news = await awaitNews(snapshots, { query, readBytes: bytesOf(reads), remainingMs, clock })
-    reads = await readAll(source, query, reads)
+    reads = await readAll(source, query, { clock, before: reads })
     if (news === 'respond') break
   }
   return reads.map(({ result, snapshot }) => {
@@ -33,10 +39,11 @@ export async function fetchFromLog(
 async function readAll(
   source: PartitionSource,
   query: FetchQuery,
-  before?: readonly PartitionRead[],
+  { clock, before }: { readonly clock: Clock; readonly before?: readonly PartitionRead[] },
 ): Promise<PartitionRead[]> {
   const reads: PartitionRead[] = []
   query.memory?.release()
+  const untilMs = clock.monotonicMs() + READING_MS_MAX
   let bytesLeft = query.bytesMax
   let atLeastOneBatch = true
   for (const [index, target] of query.targets.entries()) {
@@ -54,7 +61,7 @@ async function readAll(
     const read = reading instanceof Promise ? await reading : reading
     const bytes = read.result.records.length
     if (bytes > 0) atLeastOneBatch = false
-    bytesLeft = Math.max(0, bytesLeft - bytes)
+    bytesLeft = bytes > 0 && clock.monotonicMs() >= untilMs ? 0 : Math.max(0, bytesLeft - bytes)
     reads.push(read)
   }
   return reads
