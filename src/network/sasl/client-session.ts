@@ -2,6 +2,7 @@
  * The login of a client connection: handshake, exchange, and renewal before the session ends (KIP-368);
  * BrokerConnection owns one where a login is asked for.
  */
+import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
@@ -37,11 +38,14 @@ export interface ClientSessionOptions {
 
 export class ClientSession {
   readonly #options: ClientSessionOptions
+  readonly #closed = new AbortController()
   #renewAtMs = Number.POSITIVE_INFINITY
   #renewing: Promise<void> | undefined
 
   constructor(options: ClientSessionOptions) {
     this.#options = options
+    const message = `authentication with ${options.channel.peer} failed: the connection was closed locally`
+    void options.channel.closed.then(reason => this.#closed.abort(reason ?? new ConnectionError('closed', message)))
   }
 
   /** Logs in. Rejects with ConnectionError of kind login, or what happened to the connection. */
@@ -73,7 +77,6 @@ export class ClientSession {
   async #runExchange(signal: AbortSignal | undefined): Promise<number> {
     const { mechanism, channel } = this.#options
     await this.#handshake(signal)
-    const gone = givenUp(channel, signal)
     try {
       const host = channel.peer.slice(0, channel.peer.lastIndexOf(':'))
       const exchange = mechanism.begin(host)
@@ -81,7 +84,8 @@ export class ClientSession {
       let lifetimeMs = 0
       for (let round = 0; round < ROUNDS_MAX; round++) {
         // A token may take its time; nobody waits for it in vain.
-        const message = await Promise.race([exchange.next(challenge), gone.promise])
+        const next = Promise.resolve(exchange.next(challenge))
+        const message = await abortable(abortable(next, this.#closed.signal), signal)
         if (message === undefined) return lifetimeMs
         const response = await this.#authenticate(message, signal)
         challenge = response.authBytes
@@ -95,8 +99,6 @@ export class ClientSession {
         `${mechanism.name} authentication with ${channel.peer} failed: ${messageOf(error)}`,
         { cause: error },
       )
-    } finally {
-      gone.forget()
     }
   }
 
@@ -129,20 +131,4 @@ export class ClientSession {
     const kind = TRANSIENT_REJECTION.test(message) ? 'retriable' : 'login'
     throw new ConnectionError(kind, `${channel.peer} rejected ${mechanism.name} authentication: ${reason}`)
   }
-}
-
-/** Rejects when the connection is closed or the signal aborts. */
-function givenUp(channel: BrokerChannel, signal: AbortSignal | undefined) {
-  const { promise, reject } = Promise.withResolvers<never>()
-  promise.catch(() => {})
-  void channel.closed.then(reason =>
-    reject(
-      reason ??
-        new ConnectionError('closed', `authentication with ${channel.peer} failed: the connection was closed locally`),
-    ),
-  )
-  const onAbort = () => reject(signal?.reason)
-  if (signal?.aborted) onAbort()
-  signal?.addEventListener('abort', onAbort, { once: true })
-  return { promise, forget: () => signal?.removeEventListener('abort', onAbort) }
 }
