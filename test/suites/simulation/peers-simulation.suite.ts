@@ -12,6 +12,7 @@ testHistories(
   peersSimulator,
   {
     count: 60,
+    kept: [700_000_876],
     exercises: ['divergences', 'restores', 'acknowledged', 'consumed'],
   },
 )

@@ -1,9 +1,10 @@
 /** The cutovers of a history: what the operator requests, and what must hold of their promotes and write blocks. */
 import type { Uuid } from '../../../src/core/uuid.ts'
 import type { DesiredState } from '../../../src/link/state/desired-state.ts'
-import { blockedTopicsOf, isInProgress } from '../../../src/link/state/records/cutover-record.ts'
+import { blockedTopicsOf, isInProgress, lateBlocksOf } from '../../../src/link/state/records/cutover-record.ts'
 import type { LinkRecord } from '../../../src/link/state/records/link-record.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
+import { recordKinds } from '../../../src/link/state/records/state-key.ts'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import type { Action } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
@@ -59,7 +60,7 @@ export class CutoverWatch {
   readonly #fixture: SimulationFixture
   /** The mirrors whose promote was decided behind a write block. */
   readonly #blocked = new Set<Uuid>()
-  /** The topics whose block is kept, because their mirror has begun to stop. */
+  /** The topics whose block is kept, because their mirror has begun to stop or their link is deleted. */
   readonly #kept = new Set<string>()
   readonly #everKept = new Set<string>()
 
@@ -69,6 +70,8 @@ export class CutoverWatch {
     witness.onChange = change => {
       if (change.kind === 'link') this.#onLink(change.record, witness.durable)
       if (change.kind === 'mirror') this.#onMirror(change.record, witness.durable)
+      if (change.kind === 'removed' && change.key.kind === recordKinds.link)
+        this.#onDeletion(witness.durable.link(change.key.scope))
     }
   }
 
@@ -94,6 +97,12 @@ export class CutoverWatch {
       if (mirror && cutover.state === 'PROMOTING') this.promoting.add(mirror.topicId)
       if (mirror) this.#noteKept(mirror, cutover.state === 'ROLLING_BACK')
     }
+  }
+
+  /** The deletion of a link warns that its blocks stay, and that a DENY may still arrive. */
+  #onDeletion(link: LinkRecord | undefined): void {
+    const blocks = [...(link?.cutover?.blocks ?? []), ...lateBlocksOf(link?.cutover, this.#fixture.clock.nowMs())]
+    for (const { mirrorTopic } of blocks) for (const set of [this.#kept, this.#everKept]) set.add(mirrorTopic)
   }
 
   #onMirror(record: MirrorRecord, durable: DesiredState): void {

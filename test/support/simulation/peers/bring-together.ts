@@ -5,7 +5,7 @@ import { deepEqual } from 'node:assert/strict'
 import type { MirrorAction } from '../../../../src/core/mirror-actions.ts'
 import { mirrorRequest } from '../../../../src/link/fakes/engine-fixture.ts'
 import { relink, send } from './peer-actions.ts'
-import { keyOf } from './peer-clients.ts'
+import { isRepair, keyOf } from './peer-clients.ts'
 import { placeOf } from './peers-fixture.ts'
 import type { PeersRun } from './peers-run.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'
@@ -92,6 +92,7 @@ function isTogether({ fixture, clients }: PeersRun, topic: string): boolean {
     logs.map(({ batches }, partition) =>
       batches
         .filter(({ header }) => !clients.deleted.has(keyOf(header.producerId, placeOf(topic, partition))))
+        .filter(batch => !isRepair(batch))
         .map(({ header }) => `${header.baseOffset}:${header.crc}`),
     )
   try {

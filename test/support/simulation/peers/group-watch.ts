@@ -1,7 +1,7 @@
 // Consumer groups that move between the two sides, and the check that none ever goes over a record that it has not
 // seen.
 import { isControl } from '../../../../src/protocol/batches/batch-header.ts'
-import { keyOf, type PeerClients } from './peer-clients.ts'
+import { isRepair, keyOf, type PeerClients } from './peer-clients.ts'
 import { type PeersFixture, placeOf } from './peers-fixture.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'
 
@@ -67,7 +67,7 @@ export class GroupWatch {
     const committed = home.cluster.cluster.groups.get(name)?.offsets.get(`${topic}/${partition}`)?.offset
     if (!log) return undefined
     const position = committed ?? log.logStartOffset
-    for (const { header } of log.batches) {
+    for (const { header } of log.batches.filter(batch => !isRepair(batch))) {
       const { lastOffset, producerId } = header
       const key = keyOf(producerId, place)
       if (isControl(header) || lastOffset >= position || lastOffset < log.logStartOffset) continue

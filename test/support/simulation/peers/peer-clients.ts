@@ -1,9 +1,12 @@
 // What clients of the two clusters do: they produce, also in transactions over several topics, and logs get partitions,
 // are deleted from the start and compacted.
+
 import { batchAt } from '../../../../src/link/fakes/engine-fixture.ts'
 import type { FakePartition } from '../../../../src/link/fakes/fake-mirror-log.ts'
 import { isControl, isTransactional } from '../../../../src/protocol/batches/batch-header.ts'
 import { buildEndMarker } from '../../../../src/protocol/batches/control-batch.ts'
+import { REPAIR_HEADER } from '../../../../src/protocol/batches/filler-record.ts'
+import { dataRecordsOf, type StoredBatch } from '../consumer-view.ts'
 import { type PeersFixture, placeOf } from './peers-fixture.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'
 
@@ -29,6 +32,11 @@ interface OpenTransaction {
 const partitionsMax = 3
 
 export const keyOf = (producerId: bigint, place: string): string => `${producerId}@${place}`
+
+/** The cleaner here removes the last record of a key, which a mirror then deletes as it would for a lost tombstone. */
+export const isRepair = (batch: StoredBatch): boolean =>
+  batch.header.producerId < 0n &&
+  dataRecordsOf(batch).every(({ value, headers }) => !value && headers.some(({ key }) => key === REPAIR_HEADER.key))
 
 export class PeerClients {
   readonly #fixture: PeersFixture
