@@ -61,6 +61,28 @@ test('slow reads end a response early, so that it arrives before the client time
   await bench.close()
 })
 
+test('reads overlap after the first batch, as far as their limits fit into the response', async t => {
+  const bench = new PartitionBench()
+  const targets = []
+  const overlaps: number[] = []
+  let inFlight = 0
+  for (const topic of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) {
+    const partition = await bench.open({ topic })
+    await append(bench, partition, data(1000))
+    const read = partition.log.read.bind(partition.log)
+    t.mock.method(partition.log, 'read', async (request: Parameters<typeof read>[0]) => {
+      overlaps.push(++inFlight)
+      await turns(1)
+      return await read(request).finally(() => inFlight--)
+    })
+    targets.push(target(partition, { partitionBytesMax: 1500 }))
+  }
+  const fetched = await fetchFromLog(bench, query(targets, { bytesMax: 6000 }), bench.clock)
+  deepStrictEqual(overlaps, [1, 1, 2, 3, 1, 1, 1])
+  deepStrictEqual(fetched.map(offsets), [[0], [0], [0], [0], [0], [], []])
+  await bench.close()
+})
+
 test('offsets outside of the log are refused, its end is empty', async () => {
   const bench = new PartitionBench()
   const partition = await bench.open()

@@ -9,6 +9,8 @@ import { type FetchedPartition, type PartitionRead, readPartition } from './read
  * first fetch of a follower with hundreds of partitions would otherwise time out, and so would each of its retries.
  */
 const READING_MS_MAX = 2000
+/** Reads of one request that are in flight at once. */
+const READS_MAX = 32
 
 /** Returns one result per target, in request order. A partition's error is part of its result. */
 export async function fetchFromLog(
@@ -33,8 +35,9 @@ export async function fetchFromLog(
 }
 
 /**
- * Reads in request order, and each partition gets what remains of the byte limit. Partitions that are unchanged since
- * `before` are not read again, because a follower fetches thousands of mostly idle ones.
+ * Reads in request order, and each partition gets what remains of the byte limit. Reads overlap while all their limits
+ * fit into it, because each can take several turns of the event loop. Partitions that are unchanged since `before` are
+ * not read again, because a follower fetches thousands of mostly idle ones.
  */
 async function readAll(
   source: PartitionSource,
@@ -42,28 +45,34 @@ async function readAll(
   { clock, before }: { readonly clock: Clock; readonly before?: readonly PartitionRead[] },
 ): Promise<PartitionRead[]> {
   const reads: PartitionRead[] = []
+  const inFlight: Promise<PartitionRead>[] = []
   query.memory?.release()
   const untilMs = clock.monotonicMs() + READING_MS_MAX
   let bytesLeft = query.bytesMax
+  let bytesInFlight = 0
   let atLeastOneBatch = true
   for (const [index, target] of query.targets.entries()) {
     const known = before?.[index]
     if (known && isAsItWas(known, query)) {
-      reads.push(known)
+      reads[index] = known
       continue
     }
-    const reading = readPartition(source, target, {
-      query,
-      bytesMax: Math.min(bytesLeft, target.partitionBytesMax),
-      atLeastOneBatch,
-      recordsProgress: before === undefined,
-    })
-    const read = reading instanceof Promise ? await reading : reading
-    const bytes = read.result.records.length
-    if (bytes > 0) atLeastOneBatch = false
-    bytesLeft = bytes > 0 && clock.monotonicMs() >= untilMs ? 0 : Math.max(0, bytesLeft - bytes)
-    reads.push(read)
+    const { partitionBytesMax } = target
+    const fits = !atLeastOneBatch && bytesInFlight + partitionBytesMax <= bytesLeft && inFlight.length < READS_MAX
+    if (inFlight.length > 0 && !fits) {
+      const bytes = bytesOf(await Promise.all(inFlight.splice(0)))
+      bytesInFlight = 0
+      if (bytes > 0) atLeastOneBatch = false
+      bytesLeft = bytes > 0 && clock.monotonicMs() >= untilMs ? 0 : Math.max(0, bytesLeft - bytes)
+    }
+    const bytesMax = Math.min(bytesLeft, partitionBytesMax)
+    const reading = readPartition(source, target, { query, bytesMax, atLeastOneBatch, recordsProgress: !before })
+    if (reading instanceof Promise) {
+      inFlight.push(reading.then(read => (reads[index] = read)))
+      bytesInFlight += Math.max(0, bytesMax)
+    } else reads[index] = reading
   }
+  if (inFlight.length > 0) await Promise.all(inFlight)
   return reads
 }
 
