@@ -58,7 +58,7 @@ export async function assertTrimmed({ here }: Site, load: Load): Promise<void> {
   for (const topic of load.wideTopics) {
     const { partitions } = await here.describe(topic)
     const untrimmed = partitions.filter(({ logStart }) => logStart === 0).map(({ partition }) => partition)
-    deepStrictEqual(untrimmed, [], `retention has deleted nothing from these partitions of the mirror ${topic}`)
+    ok(untrimmed.length === 0, `retention has deleted nothing from the partitions ${untrimmed} of the mirror ${topic}`)
   }
   for (const { end, records } of Object.values(await here.consume(COMPACTED)))
     ok(records.length < end / 2, `a partition of the compacted mirror has ${records.length} of ${end} records`)

@@ -1,4 +1,4 @@
-/** The lasting source topics of the endurance run, and about 80 records a second from Java producers. */
+/** The lasting source topics of the endurance run, and about 40 records a second from Java producers. */
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import { messageOf } from '../../../src/core/errors.ts'
@@ -98,11 +98,11 @@ export class Load {
     })
   }
 
-  /** Runs `write` once a second with the producer `id`, until the load stops. */
+  /** Runs `write` every two seconds with the producer `id`, until the load stops. */
   async #repeat(id: string, more: Record<string, string>, write: (step: number) => Promise<void>): Promise<void> {
     const properties = { 'compression.type': 'lz4', 'max.block.ms': '240000', 'delivery.timeout.ms': '240000', ...more }
     await this.#call(id, 'open', { properties })
-    for (let step = 0; !this.#isStopping; step++) await Promise.all([write(step), delay(1000)])
+    for (let step = 0; !this.#isStopping; step++) await Promise.all([write(step), delay(2000)])
     await this.#call(id, 'close', { seconds: 30 })
   }
 

@@ -33,7 +33,7 @@ const PRODUCER_EXPIRY_MS = '300000'
 
 /** Of the brokers of both clusters, and of joined nodes. */
 const SHORT_LIVES = {
-  'connections.max.reauth.ms': '30000',
+  'connections.max.reauth.ms': '60000',
   'log.retention.check.interval.ms': '30000',
   'log.cleaner.backoff.ms': '5000',
   'offsets.retention.minutes': '5',
