@@ -38,6 +38,8 @@ export class Faults {
   lastArrivalMs = 0
   /** Called when a write or a change is delayed. */
   onDelayed: () => void = () => {}
+  /** Fails a mirror over. While it is set, a failover can overtake a batch. */
+  failOver: ((mirror: Mirror) => void) | undefined
 
   constructor(site: Site) {
     const { destination, source } = site
@@ -82,7 +84,7 @@ export class Faults {
       },
       refusedConfigs: () => this.#during('refused configs'),
       deniedPermissions: () => this.#deny(),
-      foreignWrites: () => this.#soon((_, written = site.pick(site.mirrors)) => written.writeForeign()),
+      foreignWrites: () => this.#soon((_, written = site.pick(site.mirrors)) => this.writeForeign(written)),
       sourceOutages: () => this.#cutOffSource(),
     }
     return [...site.plan.features].flatMap(feature => all[feature] ?? [])
@@ -91,6 +93,7 @@ export class Faults {
   async heal(): Promise<void> {
     this.#isHealed = true
     this.#trap = undefined
+    this.failOver = undefined
     await this.#restart
     for (const name of this.#lasting.keys()) await this.#end(name)
   }
@@ -134,12 +137,20 @@ export class Faults {
     const trap = this.#trap
     if (trap?.beforeLastByte !== beforeLastByte) return false
     const node = this.#site.nodes.find(({ clock }) => clock === request.sender)
-    if (!node || !(CHANGES.has(apiName(request)) || this.#writtenBy(request).length > 0)) return false
+    if (!node || !(CHANGES.has(apiName(request)) || this.#namedBy(request).length > 0)) return false
     this.#trap = undefined
     this.#site.note(`node ${node.id} sends ${apiName(request)}${beforeLastByte ? ' without its last byte' : ''}`)
     this.#site.count('faults with a write in flight')
-    trap.strike(node, this.#writtenBy(request)[0])
+    trap.strike(node, this.#namedBy(request)[0])
     return true
+  }
+
+  /** The source then gets more batches than may land behind the write, each in its own fetch response. */
+  async writeForeign(mirror: Mirror): Promise<void> {
+    const site = this.#site
+    const partition = site.pick(mirror.partitions)
+    await mirror.writeForeign(partition)
+    if (this.#isHealed || site.random() < 0.5) site.source.trickling.add(partition.source)
   }
 
   #freeze({ id, clock }: SimulatedNode): void {
@@ -155,11 +166,16 @@ export class Faults {
     const { nodes, elapsedMs } = this.#site
     const node = nodes.find(({ clock }) => clock === request.sender)
     if (node?.links?.members.membership.hasLease() !== false || request.beganMs < elapsedMs) return
-    const [mirror] = this.#writtenBy(request)
+    const [mirror] = this.#namedBy(request)
     if (mirror) this.#site.fail(`node ${node.id} writes to ${mirror.name} without a lease`)
   }
 
   #writtenBy(request: Request): Mirror[] {
+    return request.frame.includes('__lockstep') ? [] : this.#namedBy(request)
+  }
+
+  /** The mirrors whose log or link state the request writes. */
+  #namedBy(request: Request): Mirror[] {
     if (!WRITES.has(apiName(request))) return []
     // Produce names its topics by id, and WriteTxnMarkers by name.
     const nameOf = ({ name, topicId }: Mirror) =>
@@ -171,8 +187,11 @@ export class Faults {
     const site = this.#site
     const sender = site.nodes.find(({ clock }) => clock === request.sender)
     if (this.#lasting.has(`isolation of node ${sender?.id}`)) return { loses: 'request' }
+    const isBatch = apiName(request) === 'Produce' && this.#writtenBy(request).length > 0
+    if (isBatch && this.failOver && (this.#isHealed || site.random() < 0.1))
+      return this.#overtake(request, this.failOver)
     const isTrapped = this.#spring(request, false)
-    const [isWrite, isChange] = [this.#writtenBy(request).length > 0, CHANGES.has(apiName(request))]
+    const [isWrite, isChange] = [this.#namedBy(request).length > 0, CHANGES.has(apiName(request))]
     if (isWrite && site.random() < 0.5) this.#held.shift()?.()
     if (!isTrapped && site.random() >= (isChange ? 0.5 : isWrite ? 0.25 : 0.02)) return undefined
     const { requestTimeoutMs } = site.plan
@@ -195,6 +214,26 @@ export class Faults {
     this.lastArrivalMs = Math.max(this.lastArrivalMs, site.elapsedMs + (fault.requestDelayMs ?? 0))
     if ((isWrite || isChange) && (fault.requestDelayMs ?? 0) > 1000) this.onDelayed()
     return fault
+  }
+
+  /** The network holds a batch during a failover. The source is briefly down, so the node cannot repeat the batch. */
+  #overtake(request: Request, failOver: (mirror: Mirror) => void): Fault {
+    const site = this.#site
+    const { broker } = site.source
+    this.failOver = undefined
+    const requestDelayMs = site.plan.requestTimeoutMs + site.pick([-500, 15_000])
+    site.note(`fault: a failover overtakes a Produce request that takes ${requestDelayMs} ms`)
+    site.count('overtaken writes')
+    this.lastArrivalMs = Math.max(this.lastArrivalMs, site.elapsedMs + requestDelayMs)
+    if (!broker.outage) {
+      broker.outage = 'refused'
+      broker.closeConnections()
+      site.time.after(1000, () => {
+        if (!this.#lasting.has('source outage')) broker.outage = undefined
+      })
+    }
+    for (const mirror of this.#writtenBy(request)) site.time.after(0, () => failOver(mirror))
+    return { requestDelayMs, closes: true }
   }
 
   #cutOffRest(node: SimulatedNode): void {

@@ -35,6 +35,9 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   'message.timestamp.after.max.ms': '3600000',
 }
 
+/** How many batches of a node can land behind a foreign write. */
+const BEHIND_FOREIGN_MAX = 5
+
 export const NO_CLUSTER_ALTER = `no ${ALTER_CLUSTER.join(' ')}`
 
 export class MirrorPartition {
@@ -47,6 +50,9 @@ export class MirrorPartition {
   wrong: { readonly offset: number; readonly text: string } | undefined
   /** A failover may end the log with markers, at offsets where the source has records. */
   sealedAt: number | undefined
+  hasForeignWrite = false
+  /** The batches of nodes that have a record at a wrong offset. */
+  misplacedBatches = 0
   lastFiller = -1
   hasRecords = false
   hasTombstones = false
@@ -126,10 +132,11 @@ export class Mirror {
   }
 
   /** A super user writes to the mirror. Once a stop is requested, that would be the write of an application. */
-  async writeForeign(): Promise<void> {
+  async writeForeign(partition: MirrorPartition): Promise<void> {
     if (!this.#site.destination.isUp || !this.accepted.has('create') || this.stopRequestedMs !== undefined) return
     this.disturb('foreign writes')
-    await this.#produce(this.#site.pick(this.partitions), undefined)
+    partition.hasForeignWrite = true
+    await this.#produce(partition, undefined)
   }
 
   /** Runs at every change of the destination's metadata, so no moment without a fence is missed. */
@@ -206,6 +213,8 @@ export class Mirror {
         for (const header of batchesIn(records)) {
           if (isControl(header)) this.#checkOffset(partition, header.baseOffset, undefined)
           else for (const record of recordsIn(records, header)) this.#checkOffset(partition, record.offset, record)
+          if (!isControl(header) && header.producerId >= 0n && (partition.wrong?.offset ?? -1) >= header.baseOffset)
+            this.#countMisplacedBatch(partition)
           partition.checkedEnd = header.lastOffset + 1
         }
       }
@@ -238,7 +247,7 @@ export class Mirror {
     const place = `offset ${offset} of ${source}`
     if (offset < partition.checkedEnd) return
     if (offset >= releasedAt) {
-      if (!record || String(record.key) === APPLICATION || this.disturbances.has('late writes')) return
+      if (!record || String(record.key) === APPLICATION || this.#admitsLateBatches) return
       assert.fail(`a node has appended ${place} after applications could write`)
     } else if (record && partition.sealedAt !== undefined)
       this.#misplaced(
@@ -263,6 +272,25 @@ export class Mirror {
       site.count('markers of failovers')
     } else
       this.#misplaced(partition, offset, `${place} has ${record ? textOf(record) : 'a marker'} instead of ${expected}`)
+  }
+
+  /** The marker of a failover shuts out a batch however late it is. Without one, only time does. */
+  get #admitsLateBatches(): boolean {
+    const site = this.#site
+    const maySeal =
+      site.plan.gapFill === 'markers' &&
+      !site.hadFault(NO_CLUSTER_ALTER, this.stopRequestedMs) &&
+      this.damage === undefined
+    return this.disturbances.has('late writes') && !(maySeal && this.requestedMs.promote === undefined)
+  }
+
+  /** A node must stop at the first response with a wrong offset, not only when it next reads the log. */
+  #countMisplacedBatch(partition: MirrorPartition): void {
+    const { source, hasForeignWrite } = partition
+    if (!hasForeignWrite || this.disturbances.has('late writes')) return
+    this.#site.count('batches behind foreign writes')
+    const count = ++partition.misplacedBatches
+    assert(count <= BEHIND_FOREIGN_MAX, `${count} batches have landed behind a foreign write to ${source}`)
   }
 
   #misplaced(partition: MirrorPartition, offset: number, text: string): void {

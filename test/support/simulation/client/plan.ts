@@ -18,6 +18,7 @@ const FEATURES = {
   lostRequests: 0.5,
   delayedRequests: 0.5,
   lateWrites: 0.15,
+  overtakenWrites: 0.3,
   kills: 0.4,
   stops: 0.3,
   freezes: 0.5,
@@ -28,7 +29,7 @@ const FEATURES = {
   producerExpiry: 0.6,
   refusedConfigs: 0.2,
   deniedPermissions: 0.25,
-  foreignWrites: 0.12,
+  foreignWrites: 0.2,
   sourceOutages: 0.25,
 
   pauses: 0.4,

@@ -76,12 +76,14 @@ class History {
     const stopSoon = (): unknown => site.random() < 0.4 && site.time.after(site.below(500), () => this.#operator.stop())
     for (let step = 0; step < STEPS; step++) {
       if (step === firstStop) this.#faults.onDelayed = stopSoon
+      if (step === firstStop && site.plan.has('overtakenWrites')) this.#overtakeWrite()
       if (step === 1) for (const mirror of site.mirrors) if (site.random() < 0.8) this.#operator.createMirror(mirror)
       await this.#step(step >= firstStop)
       await site.pass(Math.round(site.random() ** 3 * 4000))
       await this.#check()
     }
     await this.#heal()
+    await this.#strikeSettled()
     await this.#stopAll()
   }
 
@@ -115,6 +117,7 @@ class History {
     const mirror = site.pick(site.mirrors)
     const isFaulty = chance(0.3)
     if (isFaulty) await site.pick<(() => unknown) | undefined>(this.#faults.actions)?.()
+    await source.trickle()
     for (const partition of source.partitions) if (chance(0.2)) await source.produce(partition)
     if (plan.has('groups') && chance(0.3)) await source.commitOffset(site.pick(source.partitions))
     if (plan.has('sourceRetention') && chance(0.1)) await source.deleteRecords(site.pick(source.partitions))
@@ -136,8 +139,31 @@ class History {
     site.note('the faults end')
     await this.#faults.heal()
     for (const partition of site.source.partitions) await site.source.endTransactions(partition)
+    await this.#settle()
+  }
+
+  async #settle(): Promise<void> {
+    const site = this.#site
     await this.#until(() => (site.elapsedMs > this.#faults.lastArrivalMs ? undefined : 'a request is in flight'))
     await this.#until(() => unsettled(site, this.#operator))
+  }
+
+  /** These faults need a mirror that is writing, which is rare among other faults. */
+  async #strikeSettled(): Promise<void> {
+    const { coordinator, mirrors, plan, source } = this.#site
+    const mirror = mirrors.find(each => coordinator && viewOf(coordinator, each)?.status === 'ACTIVE')
+    if (mirror && plan.has('foreignWrites')) await this.#faults.writeForeign(mirror)
+    else if (mirror && plan.has('overtakenWrites')) {
+      this.#overtakeWrite()
+      source.trickling.add(this.#site.pick(mirror.partitions).source)
+    } else return
+    await source.trickle()
+    this.#faults.failOver = undefined
+    await this.#settle()
+  }
+
+  #overtakeWrite(): void {
+    this.#faults.failOver = mirror => this.#operator.alter('failover', [mirror], { acceptFillers: true })
   }
 
   async #stopAll(): Promise<void> {

@@ -77,6 +77,8 @@ export interface SourceTopic {
 export class Source {
   readonly broker: SimulatedBroker
   readonly topics: SourceTopic[] = []
+  /** The partitions that `trickle` writes to next. */
+  readonly trickling = new Set<SourcePartition>()
   readonly #site: Chronicle
 
   constructor(site: Chronicle, broker: SimulatedBroker) {
@@ -119,6 +121,17 @@ export class Source {
       else await this.#append(partition, { producerId, producerEpoch: 0, baseSequence: 0, transactional: true })
     }
     if (site.random() < 0.8) await this.endTransactions(partition)
+  }
+
+  /** Appends batches at consecutive offsets, so slowly that each is fetched alone. */
+  async trickle(): Promise<void> {
+    for (const partition of this.trickling) {
+      this.trickling.delete(partition)
+      for (let left = 8; left > 0; left--) {
+        await this.#append(partition, { baseOffset: partition.end.now })
+        await this.#site.pass(40)
+      }
+    }
   }
 
   async endTransactions(partition: SourcePartition): Promise<void> {
