@@ -53,6 +53,19 @@ test('offsets that a link wrote are not beyond the end of a mirror that lost dat
   await fixture.engine.stop()
 })
 
+test("a failover does not clamp an offset that a client has committed over the link's", async () => {
+  const fixture = await mirroring()
+  commitAtSource(fixture, 'billing', { 'orders/0': 7, 'orders/1': 3 })
+  await round(fixture)
+  fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 9, metadata: '' }])
+  for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.flushedOffset = 0
+  fixture.source.failure = { failure: 'tcp', message: 'connection refused' }
+  await fixture.start()
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+  deepEqual(here(fixture, 'billing'), { 'orders/0': 9, 'orders/1': 0 })
+  await fixture.engine.stop()
+})
+
 // One log that could not be opened used to fail the round of all topics.
 test('a mirror whose log cannot be reached now is left for the next round, and no other waits for it', async () => {
   const fixture = await mirroring()

@@ -5,6 +5,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 import { MirrorLogConflict } from '../ports/index.ts'
 
@@ -195,6 +196,29 @@ test('a promote holds the other node while it looks, and lets go where something
     nodes.calls.filter(call => !call.endsWith('reports')),
     ['2 hold', '2 release', '2 stop'],
   )
+  await nodes.stop()
+})
+
+test('a promote does not rely on a check that has outlasted the hold of the other node', async t => {
+  const nodes = await mirroring()
+  const slowDisk = Promise.withResolvers<void>()
+  t.mock.method(FakeMirrorLog.prototype, 'flush', () => slowDisk.promise)
+  await alter(nodes, 'promote')
+  await nodes.advance(1000)
+  ok(nodes.calls.includes('2 hold'))
+  await nodes.advance(60_000)
+  // The other node fetches again. A stop would now abort this transaction, which the source can still commit.
+  const partition = nodes.source.topics.get('orders')?.partitions[1]
+  ok(partition)
+  partition.append(batchAt(3, 1, { producerId: 9n, transactional: true }))
+  partition.openSince = 3
+  await nodes.mirrorAll()
+  deepEqual(ends(nodes), [3, 4])
+  slowDisk.resolve()
+  await nodes.advance(2000)
+  const { status, reason } = nodes.engines[1].describeMirror('west', 'orders')
+  equal(status, 'PENDING_STOPPED')
+  match(reason ?? '', /transaction at the source/)
   await nodes.stop()
 })
 
