@@ -202,6 +202,23 @@ test('when both sides want to be the mirror at the same time, one of them stays 
   await fixture.stop()
 })
 
+test('a restore truncates nothing before it is published, or both sides could become mirrors', async () => {
+  const fixture = await diverged()
+  const sides = [fixture.east, fixture.west]
+  for (const { process } of sides) process.failNext('append status', new Error('not now'))
+  const both = Promise.all(sides.map(side => restore(side, ['orders'])))
+  await fixture.pass(3000)
+  deepEqual([fixture.east.end('orders'), fixture.west.end('orders')], [12, 15])
+  for (const { process } of sides) process.failNext('append status', undefined)
+  await fixture.pass(20_000, 1000)
+  await both
+  equal(
+    sides.some(side => side.isWritable('orders')),
+    true,
+  )
+  await fixture.stop()
+})
+
 test('roles change again and again, and nothing that was acknowledged since the last cut is lost', async () => {
   const fixture = await diverged()
   await restore(fixture.east, ['orders'])

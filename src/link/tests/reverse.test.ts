@@ -1,6 +1,7 @@
 /** Reverse: a mirror and its source change roles. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import type { PeerCluster } from '../fakes/peer-clusters.ts'
 import { mirroredPeers, openTransaction, responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
@@ -238,6 +239,22 @@ test('transactions that do not end are aborted after a while, and never are both
   deepEqual(states(fixture), ['STOPPED', 'ACTIVE'])
   deepEqual(fixture.east.contents('orders'), fixture.west.contents('orders'))
   match(fixture.west.engine.describeHistory('twin', 'orders')[0]?.reason ?? '', /; 1 transaction\(s\) were aborted$/)
+  await fixture.stop()
+})
+
+test('a transaction that its coordinator is committing gets no ABORT marker, however long that takes', async () => {
+  const fixture = await mirroredPeers()
+  const { east, west } = fixture
+  openTransaction(fixture)
+  east.cluster.coordinator = () => ({ aborted: 0, ending: 1 })
+  await runAction(west, 'reverse-and-start-mirror')
+  await fixture.pass(90_000, 5000)
+  deepEqual([east.end('orders'), writable(fixture)], [4, [false, false]])
+  const marker = { offset: 4, producerId: 7n, producerEpoch: 0, coordinatorEpoch: 0, leaderEpoch: 0, timestamp: 1n }
+  east.cluster.topicNamed('orders')?.logs[0]?.append(buildEndMarker({ type: 'commit', ...marker }))
+  await fixture.pass(8000)
+  deepEqual([states(fixture), west.end('orders')], [['STOPPED', 'ACTIVE'], 5])
+  match(west.engine.describeHistory('twin', 'orders')[0]?.reason ?? '', /read-only for \d+ ms$/)
   await fixture.stop()
 })
 

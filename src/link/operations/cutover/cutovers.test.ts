@@ -156,6 +156,20 @@ for (const [name, reason, fault] of faults)
     match(view(fixture).rollbackReason ?? '', reason)
   })
 
+// A request that was authorized just before the block can be appended after the first check has passed.
+for (const [name, reason, fault] of faults.filter(([name]) => /above the high watermark|tail differs/.test(name)))
+  test(`a cutover checks again after a late write, and rolls back if ${name}`, async () => {
+    const fixture = await mirroring()
+    await begin(fixture, { ...blocking, timeoutMs: 4000 })
+    await run(fixture, 0.75)
+    equal(view(fixture).state, 'DRAINING')
+    fault(fixture, 0)
+    fixture.source.topics.get('orders')?.partitions[1]?.append(batchAt(4, 1))
+    await run(fixture, 5)
+    deepEqual([view(fixture).state, status(fixture)], ['ROLLED_BACK', 'ACTIVE'])
+    match(view(fixture).rollbackReason ?? '', reason)
+  })
+
 test('the marker that ends an open transaction is no bypass', async () => {
   const fixture = await mirroring()
   const partition = partitionOf(fixture)
@@ -223,6 +237,20 @@ test('a topic that is failed over during a cutover stays blocked', async () => {
   await run(fixture, 1)
   deepEqual([view(fixture).state, fixture.source.admin.acls], ['ROLLED_BACK', block])
   match(view(fixture).warnings.join(), /stay blocked: orders/)
+})
+
+test('a rollback keeps the block of a topic whose failover has not finished', async () => {
+  const fixture = await mirroring({})
+  await begin(fixture)
+  await run(fixture, 0.5)
+  fixture.process.failNext('hand over', new Error('not now'))
+  await fixture.engine.alterMirrors('west', 'failover', { ...all, validateOnly: false })
+  await fixture.engine.cutovers.abort('west')
+  await run(fixture, 1)
+  deepEqual([view(fixture).state, status(fixture) === 'STOPPED'], ['ROLLED_BACK', false])
+  fixture.process.failNext('hand over', undefined)
+  await run(fixture, 10)
+  deepEqual([status(fixture), fixture.source.admin.acls], ['STOPPED', block])
 })
 
 for (const [timeoutMs, expected] of [
