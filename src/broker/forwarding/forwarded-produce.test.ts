@@ -7,6 +7,8 @@ import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker } from '../../protocol/batches/reset-marker.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { ProduceApi, type ProduceRequest } from '../../protocol/messages/00-produce.ts'
 import { MirrorWriter } from '../../replica/mirror-writer.ts'
 import { ForwardingFixture } from '../fakes/forwarding-fixture.ts'
 import { NOW, produce } from '../fakes/requests.ts'
@@ -161,6 +163,28 @@ test('they get a retriable error if the mirror lags or is failed over', async ()
   fixture.become('writable')
   await fixture.advance(100)
   deepEqual(seen.toSorted(), ['NOT_ENOUGH_REPLICAS', ...Array(3).fill('NOT_LEADER_OR_FOLLOWER')])
+})
+
+// Clients count DUPLICATE_SEQUENCE_NUMBER as an acknowledgment.
+test("a source's DUPLICATE_SEQUENCE_NUMBER is returned only if the mirror has the batch durably", async t => {
+  const results: (string | number)[] = []
+  for (const mirror of ['lacks it', 'cannot flush it', 'has it']) {
+    const { fixture } = await withKnownProducer()
+    const call = fixture.source.call.bind(fixture.source)
+    t.mock.method(fixture.source, 'call', async (_: unknown, request: ProduceRequest) => {
+      const response = await call(ProduceApi, request)
+      for (const partition of response?.responses.flatMap(topic => topic.partitionResponses) ?? [])
+        Object.assign(partition, { errorCode: ErrorCode.DUPLICATE_SEQUENCE_NUMBER, baseOffset: -1n })
+      if (mirror !== 'lacks it') await fixture.fetch()
+      return response
+    })
+    if (mirror === 'cannot flush it')
+      t.mock.method(fixture.node.partition('orders').log, 'flush', () => Promise.reject(new Error('not now')))
+    const seen = responses(fixture.connect()({ orders: sequenced(1) }))
+    await fixture.advance(200)
+    results.push(...seen)
+  }
+  deepEqual(results, ['REQUEST_TIMED_OUT', 'REQUEST_TIMED_OUT', 'DUPLICATE_SEQUENCE_NUMBER'])
 })
 
 test('a real gap behind a batch in flight is still reported as out of order', async () => {

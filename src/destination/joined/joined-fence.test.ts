@@ -26,6 +26,8 @@ function fixture({ security, minInSync = 2 }: { security?: ClusterSecurity; minI
   ])
   const clock = new ManualClock()
   let highWatermark = 10
+  /** By broker. The others end at the high watermark. */
+  const logEnds = new Map<number, number>()
   /** What a broker still reports of the fence, or how its requests fail. */
   const stale = new Map<number, 'config' | 'acl' | 'topic' | 'silent' | 'down'>()
   const fence = new JoinedFence({
@@ -34,7 +36,7 @@ function fixture({ security, minInSync = 2 }: { security?: ClusterSecurity; minI
     controller: cluster.controller,
     client: {
       highWatermark: async () => highWatermark,
-      logEnd: async () => highWatermark,
+      logEnd: async broker => logEnds.get(broker) ?? highWatermark,
       async topicConfig(broker, _topic, key) {
         if (stale.get(broker) === 'down') throw new Error('connection refused')
         if (key !== 'max.message.bytes') return String(minInSync)
@@ -55,7 +57,7 @@ function fixture({ security, minInSync = 2 }: { security?: ClusterSecurity; minI
   const behind = (offset: number) => {
     highWatermark = offset
   }
-  return { cluster, fence, behind, clock, stale }
+  return { cluster, fence, behind, clock, stale, logEnds }
 }
 
 /** Broker 2 died a while ago. */
@@ -249,6 +251,22 @@ test('nothing is moved before the in-sync brokers have everything, and it is sai
   await clock.advance(11_000)
   await waiting
   deepEqual(cluster.commands, [])
+})
+
+test('while the high watermark is held back, a handover waits for the log of every in-sync broker', async () => {
+  for (const action of ['promote', 'failover'] as const)
+    for (const first of [1, 2]) {
+      const { cluster, fence, behind, clock, logEnds } = fixture()
+      behind(9)
+      logEnds.set(first, 10)
+      const handedOver = fence.handOver(request(fence, { action }))
+      await clock.advance(5000)
+      equal(cluster.commands.join(), '')
+      logEnds.set(1, 10).set(2, 10)
+      await clock.advance(1000)
+      await handedOver
+      ok(cluster.commands.includes('orders-0 to 1,2'))
+    }
 })
 
 test('a release that fails anywhere is taken up by whoever comes next, and does nothing twice that matters', async () => {

@@ -87,6 +87,18 @@ test('while a change is under way the high watermark counts both sets, and promi
   strictEqual(replicas.end(100), 100)
 })
 
+// The controller may have committed the proposal already, and could elect that follower.
+test('a follower that is proposed for the ISR holds the high watermark until a refusal, even if it stops fetching', () => {
+  const { replicas, fetched, clock } = bench([9, 1])
+  fetched(2, 100)
+  replicas.expandBy(2, { logEndOffset: 100, highWatermark: 100 })
+  clock.nowMs += LAG_MS + 1
+  fetched(1, 110, 110)
+  strictEqual(replicas.end(110), 100)
+  if (replicas.proposal) replicas.refused(replicas.proposal)
+  strictEqual(replicas.end(110), 110)
+})
+
 test('a refused change is forgotten, one that an older image cannot judge stays', () => {
   const { replicas, fetched, assignment } = bench([9, 1])
   fetched(2, 100)
