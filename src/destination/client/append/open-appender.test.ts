@@ -207,6 +207,17 @@ test('a node without a lease sends nothing, and reports a lost request to its su
   assert.equal(log.logEnd, 1)
 })
 
+test('a node whose lease ends after it has read its position sends neither batches nor markers', async () => {
+  for (const pattern of ['rr', '--r']) {
+    const { fixture, node, log, clock } = await mirrored('r')
+    node.leaseEndMs = 0
+    fixture.produce(pattern)
+    await clock.advance(1000)
+    assert.equal(log.logEnd, 1, pattern)
+    assert.match(fixture.retries.join(), /lease/)
+  }
+})
+
 test('a foreign record before a batch fails the mirror with both offsets', async () => {
   const { fixture, node } = await mirrored('rr')
   fixture.writeForeign()

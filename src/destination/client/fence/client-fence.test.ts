@@ -308,3 +308,24 @@ test('a link coordinator that is deposed during a release keeps the record of th
   await rejects(release(destination, topicId), /no longer the link coordinator/)
   ok(bench.stored.has('fence/orders'))
 })
+
+// The next link coordinator may have fenced the name for a new mirror.
+test('a link coordinator whose term ends while a release waits deletes no DENY', async t => {
+  const bench = await ClientBench.start(t)
+  const clock = new ManualClock()
+  const destination = await bench.open({ clock })
+  await destination.createAcls([allow('app', 'ord', prefixed)])
+  const topicId = await createMirror(destination, 'orders')
+  bench.interceptions.set(IncrementalAlterConfigsApi.key, () => Promise.reject(new Error('the connection was reset')))
+  await rejects(destination.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']])))
+  bench.interceptions.clear()
+  await bench.deleteTopic('orders')
+  await destination.poll()
+  ok(destination.fence)
+  const refused = rejects(destination.fence.forget('orders'), /no longer the link coordinator/)
+  await clock.advance(5000)
+  bench.leadership.term = 3
+  await clock.advance(5000)
+  await refused
+  equal(bench.allows('app', 'WRITE', 'orders'), false)
+})
