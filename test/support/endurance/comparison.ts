@@ -1,5 +1,5 @@
 /** Compares the mirrors, groups and ACLs of the endurance run with the source, through Kafka's Java clients. */
-import { deepStrictEqual, ok } from 'node:assert/strict'
+import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { assertCompactedCopy, COMPACTED } from '../chaos/client-load.ts'
 import { assertHoldsExactly, readCommitted } from '../client-mode/committed-records.ts'
 import { eventually } from '../eventually.ts'
@@ -20,21 +20,23 @@ export async function assertSameRecords({ mode, here, there }: Site, topic: stri
   return recordsOf(committed).flat().length
 }
 
+/** An offset that has expired at the source remains at the destination for a while. */
 export async function assertSameOffsets({ here, there }: Site, group: string): Promise<void> {
   const offsetsAt = async (side: TopicSide) => {
     const found = await side.call<Record<string, unknown>>('admin-groups', { op: 'offsets', group })
     const rows = Object.entries(found)
     ok(rows.length > 0 && rows.every(([, row]) => Array.isArray(row)), `${group}: ${JSON.stringify(found)}`)
-    return rows.map(([partition, row]) => [partition, (row as number[])[0]])
+    return new Map(rows.map(([partition, row]) => [partition, (row as number[])[0]]))
   }
-  deepStrictEqual(await offsetsAt(here), await offsetsAt(there))
+  const [synced, committed] = [await offsetsAt(here), await offsetsAt(there)]
+  for (const [partition, offset] of committed) strictEqual(synced.get(partition), offset, `${group} in ${partition}`)
 }
 
 /** Needs a load that has just stopped. Returns the number of records that it compared outside the compacted topic. */
 export async function compareEverything(site: Site, load: Load): Promise<number> {
   const { here, there } = site
   // The groups expire soon.
-  for (const group of GROUPS) await eventually(() => assertSameOffsets(site, group), { intervalMs: 2000 })
+  for (const group of GROUPS) await eventually(() => assertSameOffsets(site, group), PATIENT)
   for (const topic of load.wideTopics) await there.alterConfigs(topic, { 'retention.ms': '-1' })
   await eventually(() => assertCompactedCopy(here, there), PATIENT)
   let compared = await eventually(() => assertSameRecords(site, LEDGER), PATIENT)

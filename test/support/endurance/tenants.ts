@@ -18,7 +18,6 @@ export async function addTenant({ source, there }: Site, tenant: number): Promis
   const generate = { count: 200, keys: 200 }
   await there.produce(name, { generate })
   await there.produce(name, { generate, transaction: { id: 'tenants', end: 'commit' } })
-  await there.call('admin-groups', { op: 'alter-offsets', group: name, offsets: { [`${name}-0`]: 10 } })
 }
 
 /** Checks that the destination has the tenant. Every other one is promoted before it is deleted. */
@@ -32,6 +31,8 @@ export async function removeTenant(site: Site, tenant: number): Promise<void> {
       strictEqual(found.length, count, `the destination's ACLs of ${name}: ${JSON.stringify(found)}`)
     }, PATIENT)
   await eventually(() => assertSameRecords(site, name), PATIENT)
+  // A commit at the start of a slow round would have expired by now.
+  await there.call('admin-groups', { op: 'alter-offsets', group: name, offsets: { [`${name}-0`]: 10 } })
   await eventually(() => assertSameOffsets(site, name), PATIENT)
   await awaitAcls(1)
   // After a promote, the link would withhold the revocation.
