@@ -1,9 +1,11 @@
 /** Starts and stops the partitions of one mirror topic on this node, according to the mirror's record. */
+
 import { Backoff } from '../../core/backoff.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
+import { Suspensions } from '../../core/suspensions.ts'
 import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
 import type { DesiredState } from '../state/desired-state.ts'
@@ -120,7 +122,7 @@ export class MirrorTopic {
         commitBlocker: () => replication.commitBlocker(this.topicId, partition),
       }
       const bindingLimit = () => this.#options.source.fetcher.bindingLimit?.(sourceTopic, partition)
-      const metrics = new PartitionMetrics(partition, brokers, bindingLimit)
+      const metrics = new PartitionMetrics(partition, brokers, bindingLimit, new Suspensions(this.#options.clock))
       const pipeline = this.#pipeline(metrics, startOffsets[partition] ?? 0)
       this.#metrics.push(metrics)
       this.#partitions.push({ pipeline, watch: this.#watch(metrics, pipeline) })

@@ -2,6 +2,7 @@
 import type { Clock, Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
+import { Suspensions } from '../../core/suspensions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ClusterNodes, PartitionReport } from '../api/node-api.ts'
 import { boundedLagMs } from './partition/lag-clock.ts'
@@ -26,6 +27,7 @@ interface Known {
 
 export class NodeReports {
   readonly #options: NodeReportsOptions
+  readonly #suspensions: Suspensions
   readonly #known = new Map<string, Known>()
   readonly #inFlight = new Map<number, Promise<void>>()
   /** The last logged error of each node whose request failed. */
@@ -34,6 +36,7 @@ export class NodeReports {
 
   constructor(options: NodeReportsOptions) {
     this.#options = options
+    this.#suspensions = new Suspensions(options.clock)
   }
 
   /** The recent report from `leader`, or from any node if `leader` is omitted. */
@@ -41,7 +44,8 @@ export class NodeReports {
     const known = this.#known.get(nameOf(topicId, partition))
     if (!known || (leader !== undefined && known.node !== leader)) return undefined
     const nowMs = this.#options.clock.monotonicMs()
-    return nowMs - known.atMs <= FRESH_MS ? aged(known.report, Math.round(nowMs - known.sentMs)) : undefined
+    if (nowMs - known.atMs > FRESH_MS) return undefined
+    return aged(known.report, Math.round(nowMs - known.sentMs + this.#suspensions.msSince(known.sentMs)))
   }
 
   /** Why the last request to `leader` failed, or by default to any node that leads a partition of the topic. */
@@ -52,6 +56,7 @@ export class NodeReports {
   }
 
   receive(node: number, reports: readonly PartitionReport[], sentMs: number): void {
+    this.#suspensions.check()
     const atMs = this.#options.clock.monotonicMs()
     for (const report of reports)
       this.#known.set(nameOf(report.topicId, report.partition), { report, node, sentMs, atMs })

@@ -127,6 +127,15 @@ test('a mirror that gets no fetch response is not healthy for longer than 30 sec
   await fixture.engine.stop()
 })
 
+test('the time for which the machine was suspended counts as lag until the source responds', async () => {
+  const { fixture, health, mirror, idle } = await mirroring()
+  fixture.clock.setWallClock(fixture.clock.nowMs() + 60_000)
+  deepEqual([health(), mirror().lagMs], [['DEGRADED', 'LAGGING'], 60_000])
+  await idle(500)
+  deepEqual([health(), mirror().lagMs], [['HEALTHY'], 0])
+  await fixture.engine.stop()
+})
+
 test('the end of a backlog counts as held only when a Kafka broker has it', async () => {
   const { fixture, brokers, produce, health, mirror, advance } = await mirroring()
   await advance(60_000)

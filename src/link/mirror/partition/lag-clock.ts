@@ -1,4 +1,5 @@
 /** Computes a mirror partition's lag, in offsets and in time, from its fetch responses. */
+import type { Suspensions } from '../../../core/suspensions.ts'
 import type { FetchedBatches } from '../../ports/index.ts'
 
 /** Samples kept; beyond that every second one is dropped, which can only overstate the lag. */
@@ -25,8 +26,13 @@ interface Sample {
  * used.
  */
 export class LagClock {
+  readonly #suspensions: Suspensions | undefined
   #samples: Sample[] = []
   #seenAtMs: number | undefined
+
+  constructor(suspensions?: Suspensions) {
+    this.#suspensions = suspensions
+  }
 
   /** The source's high watermark in the last response. Undefined before the first. */
   get highWatermark(): number | undefined {
@@ -43,6 +49,7 @@ export class LagClock {
    * because the response may have waited in the network, or in the socket of a frozen process.
    */
   seen({ highWatermark, sentMs, receivedMs }: Pick<FetchedBatches, 'highWatermark' | 'sentMs' | 'receivedMs'>): void {
+    this.#suspensions?.check()
     this.#seenAtMs = receivedMs
     const last = this.#samples.at(-1)
     if (last?.highWatermark === highWatermark) last.atMs = Math.max(last.atMs, sentMs)
@@ -65,7 +72,8 @@ export class LagClock {
   /** The time since the source was last known to end at this offset or below. Null if it never was. */
   unconfirmedMs(endOffset: number, nowMs: number): number | null {
     const sample = this.#samples[this.#lastReached(endOffset)]
-    return sample ? Math.max(0, Math.round(nowMs - sample.atMs)) : null
+    if (!sample) return null
+    return Math.max(0, Math.round(nowMs - sample.atMs + (this.#suspensions?.msSince(sample.atMs) ?? 0)))
   }
 
   #lastReached(endOffset: number): number {

@@ -2,6 +2,7 @@
  * The metrics of one mirror partition, which outlast restarts of its pipeline. Views and other nodes read them as a
  * PartitionReport.
  */
+import type { Suspensions } from '../../../core/suspensions.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { MirrorLogState, RateLimit } from '../../ports/index.ts'
@@ -62,7 +63,7 @@ const REFUSAL_MS = 300_000
 
 export class PartitionMetrics {
   readonly partition: number
-  readonly lag = new LagClock()
+  readonly lag: LagClock
   readonly traffic = new TrafficMeter()
   mirroredBytes = 0
   mirroredBatches = 0
@@ -105,8 +106,14 @@ export class PartitionMetrics {
   #caughtUpAtMs = Number.NEGATIVE_INFINITY
 
   /** `brokers` is absent if the destination reports no replication. */
-  constructor(partition: number, brokers?: BrokerProgress, bindingLimit?: () => RateLimit | undefined) {
+  constructor(
+    partition: number,
+    brokers?: BrokerProgress,
+    bindingLimit?: () => RateLimit | undefined,
+    suspensions?: Suspensions,
+  ) {
     this.partition = partition
+    this.lag = new LagClock(suspensions)
     this.#brokers = brokers
     this.#bindingLimit = bindingLimit
   }

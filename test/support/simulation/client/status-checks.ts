@@ -97,14 +97,11 @@ function checkLag(
 }
 
 function checkHealthy(site: Site, mirror: Mirror, reports: string): void {
-  // A node measures the lag on its monotonic clock, which misses a suspension.
-  const suspendedMs = site.elapsedMs - Math.min(...site.nodes.map(({ clock }) => clock.monotonicMs()))
-  const ageMs = HEALTHY_MS + suspendedMs
   site.count('HEALTHY reports')
   for (const partition of mirror.partitions) {
     const { source } = partition
     const { logStartOffset, logEndOffset } = mirror.log(partition)
-    const wanted = source.end.at(site.elapsedMs - ageMs)
+    const wanted = source.end.at(site.elapsedMs - HEALTHY_MS)
     assert(logEndOffset >= wanted, `${reports} HEALTHY, but ${source} ends at ${logEndOffset}, below ${wanted}`)
     const showsFillers =
       partition.lastFiller >= logStartOffset && !partition.hasRecords && !site.plan.has('sourceRetention')
