@@ -31,6 +31,7 @@ testHistories('applications see an exact mirror or a failure with a cause, and e
     'broker restarts',
     'expired producers',
     'denied permissions',
+    'commits of deposed coordinators',
     'overtaken writes',
     'markers of failovers',
     'batches behind foreign writes',

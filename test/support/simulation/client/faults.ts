@@ -38,6 +38,8 @@ export class Faults {
   lastArrivalMs = 0
   /** Called when a write or a change is delayed. */
   onDelayed: () => void = () => {}
+  /** The next offset commit is to arrive after a change of link coordinator. */
+  outlivesCommit = false
   /** Fails a mirror over. While it is set, a failover can overtake a batch. */
   failOver: ((mirror: Mirror) => void) | undefined
 
@@ -190,6 +192,7 @@ export class Faults {
     const isBatch = apiName(request) === 'Produce' && this.#writtenBy(request).length > 0
     if (isBatch && this.failOver && (this.#isHealed || site.random() < 0.1))
       return this.#overtake(request, this.failOver)
+    if (sender && this.outlivesCommit && apiName(request) === 'OffsetCommit') return this.#outlive(sender)
     const isTrapped = this.#spring(request, false)
     const [isWrite, isChange] = [this.#namedBy(request).length > 0, CHANGES.has(apiName(request))]
     if (isWrite && site.random() < 0.5) this.#held.shift()?.()
@@ -234,6 +237,16 @@ export class Faults {
     }
     for (const mirror of this.#writtenBy(request)) site.time.after(0, () => failOver(mirror))
     return { requestDelayMs, closes: true }
+  }
+
+  /** The link coordinator stops while the network holds its offset commit. */
+  #outlive(sender: SimulatedNode): Fault {
+    const site = this.#site
+    this.outlivesCommit = false
+    site.note(`fault: node ${sender.id} stops while its OffsetCommit is delayed`)
+    this.lastArrivalMs = site.elapsedMs + CHANGE_DELAY_MS_MAX
+    site.time.after(0, () => void sender.stop(3000))
+    return { requestDelayMs: CHANGE_DELAY_MS_MAX, closes: true }
   }
 
   #cutOffRest(node: SimulatedNode): void {

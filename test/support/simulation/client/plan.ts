@@ -19,6 +19,7 @@ const FEATURES = {
   delayedRequests: 0.5,
   lateWrites: 0.15,
   overtakenWrites: 0.3,
+  lateCommits: 0.5,
   kills: 0.4,
   stops: 0.3,
   freezes: 0.5,

@@ -22,6 +22,7 @@ import { Operator } from './operator.ts'
 import { GROUP } from './plan.ts'
 import { SimulatedNode } from './simulated-node.ts'
 import { Site } from './site.ts'
+import type { SourcePartition } from './source.ts'
 import { checkStatus, viewOf } from './status-checks.ts'
 import { VirtualTime } from './virtual-time.ts'
 
@@ -152,13 +153,31 @@ class History {
   async #strikeSettled(): Promise<void> {
     const { coordinator, mirrors, plan, source } = this.#site
     const mirror = mirrors.find(each => coordinator && viewOf(coordinator, each)?.status === 'ACTIVE')
-    if (mirror && plan.has('foreignWrites')) await this.#faults.writeForeign(mirror)
-    else if (mirror && plan.has('overtakenWrites')) {
+    if (!mirror) return
+    const partition = this.#site.pick(mirror.partitions).source
+    if (plan.has('groups') && plan.has('lateCommits')) await this.#delayCommit(partition)
+    if (plan.has('foreignWrites')) await this.#faults.writeForeign(mirror)
+    else if (plan.has('overtakenWrites')) {
       this.#overtakeWrite()
-      source.trickling.add(this.#site.pick(mirror.partitions).source)
-    } else return
+      source.trickling.add(partition)
+    }
     await source.trickle()
     this.#faults.failOver = undefined
+    await this.#settle()
+  }
+
+  /** The group keeps committing at the source, so the next link coordinator has newer offsets than the late commit. */
+  async #delayCommit(partition: SourcePartition): Promise<void> {
+    const site = this.#site
+    this.#faults.outlivesCommit = true
+    for (let left = 6; left > 0; left--) {
+      await site.source.produce(partition)
+      await site.source.endTransactions(partition)
+      await site.source.commitOffset(partition)
+      await site.pass(1000)
+      await this.#check()
+    }
+    this.#faults.outlivesCommit = false
     await this.#settle()
   }
 
