@@ -1,13 +1,14 @@
 /** A link's connection for a virtual month, in which its tokens and the issuer's keys keep expiring. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
-import { test } from 'node:test'
-import { exportJWK, generateKeyPair, SignJWT } from 'jose'
+import { type TestContext, test } from 'node:test'
+import { type CryptoKey, exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { startFormEndpoint } from '../../src/client/security/fakes/credential-services.ts'
 import { SourceSecurity } from '../../src/client/security/source-security.ts'
 import { ManualClock } from '../../src/core/fakes/manual-clock.ts'
 import { silentLogger } from '../../src/core/logger.ts'
 import { BrokerConnection } from '../../src/network/broker-connection.ts'
 import { API_VERSIONS, METADATA, start } from '../../src/network/fakes/listener-bench.ts'
+import type { RequestHandler } from '../../src/network/request-handler.ts'
 import { jsonWebKeys } from '../../src/network/sasl/json-web-keys.ts'
 import { OauthBearerServer } from '../../src/network/sasl/oauthbearer-server.ts'
 import { tokenValidator } from '../../src/network/sasl/token-validator.ts'
@@ -21,23 +22,24 @@ const served = new Map(Object.entries(VERSIONS).map(([key, max]) => [Number(key)
 const apiKeys = [...served].map(([apiKey, { max }]) => ({ apiKey, minVersion: 0, maxVersion: max }))
 
 /** Returns the principal as the cluster id. */
-const handler = async ({ apiKey, apiVersion }, { principal }) => [
+const handler: RequestHandler = async ({ apiKey, apiVersion }, { principal }) => [
   apiKey === API_VERSIONS
     ? ApiVersionsResponse.encode({ errorCode: 0, apiKeys }, apiVersion)
     : MetadataResponse.encode({ brokers: [], topics: [], clusterId: principal.name, controllerId: -1 }, apiVersion),
 ]
 
 /** It publishes its newest two keys. */
-async function startIssuer(t, clock) {
+async function startIssuer(t: TestContext, clock: ManualClock) {
   const [tokens, keys] = [await startFormEndpoint(t), await startFormEndpoint(t)]
-  const pairs = []
-  const rotate = async kid => {
+  const pairs: { privateKey: CryptoKey; jwk: { kid: string; alg: string } }[] = []
+  const rotate = async (kid: string) => {
     const { publicKey, privateKey } = await generateKeyPair('ES256', { extractable: true })
     pairs.unshift({ privateKey, jwk: { ...(await exportJWK(publicKey)), kid, alg: 'ES256' } })
     keys.body = JSON.stringify({ keys: pairs.slice(0, 2).map(({ jwk }) => jwk) })
   }
   const issue = async () => {
-    const [{ privateKey, jwk }] = pairs
+    ok(pairs[0])
+    const { privateKey, jwk } = pairs[0]
     const iat = clock.nowMs() / 1000
     const claims = new SignJWT({ sub: 'link', iat, exp: iat + TOKEN_HOURS * 3600 })
     tokens.body = JSON.stringify({ access_token: await claims.setProtectedHeader(jwk).sign(privateKey) })
@@ -45,7 +47,7 @@ async function startIssuer(t, clock) {
   return { tokens, keys, rotate, issue }
 }
 
-async function startBroker(t, clock, url) {
+async function startBroker(t: TestContext, clock: ManualClock, url: string) {
   const times = { refreshMs: 24 * HOUR_MS, retryBackoffMs: 100, retryBackoffMaxMs: 10_000 }
   const keys = jsonWebKeys({ url: new URL(url), ...times, clock, logger: silentLogger })
   const claims = { audiences: [], issuer: undefined, clockSkewSeconds: 0, subjectClaim: 'sub', scopeClaim: 'scope' }
@@ -67,7 +69,7 @@ test('one connection outlasts a month of tokens, key rotations and short outages
     'sasl.oauthbearer.token.endpoint.url': issuer.tokens.url,
     'sasl.jaas.config': 'OAuthBearerLoginModule required clientId="link" clientSecret="made-up";',
   }
-  const { sasl } = await new SourceSecurity(properties, { clock }).forConnection()
+  const { sasl } = await new SourceSecurity(properties, { clock, secrets: undefined }).forConnection()
   const times = { connectTimeoutMs: 5000, requestTimeoutMs: 5000 }
   const connection = await BrokerConnection.connect({ host: '127.0.0.1', port, clientId: 'a', ...times, clock, sasl })
   t.after(() => connection.close())
