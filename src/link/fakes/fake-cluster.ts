@@ -56,6 +56,8 @@ export class FakeCluster {
   /** Groups of this cluster: offsets by topic/partition, and whether members hold the group. */
   readonly groups: FakeGroups = new Map()
   readonly shareGroups: FakeGroups = new Map()
+  /** Appends to the state and status logs fail, and take effect with the next one that succeeds. */
+  areAppendsInDoubt = false
   readonly stateRecords: StateRecord[] = []
   /** What this cluster publishes. */
   readonly statusRecords: StateRecord[] = []
@@ -264,6 +266,7 @@ export class FakeCluster {
   #log(process: CrashingProcess, { name, records: kept }: { name: string; records: StateRecord[] }): StateLog {
     let replay: ((records: readonly StateRecord[]) => void) | undefined
     let known = 0
+    const unconfirmed: StateRecord[] = []
     return {
       open: async onRecords => {
         replay = onRecords
@@ -273,9 +276,11 @@ export class FakeCluster {
       append: records =>
         process.effect(`append ${name}`, () => {
           if (known !== kept.length) throw new NotLinkCoordinator('another process wrote it')
-          kept.push(...records)
+          unconfirmed.push(...records)
+          if (this.areAppendsInDoubt) throw new Error('the append has timed out')
+          kept.push(...unconfirmed)
           known = kept.length
-          replay?.(records)
+          replay?.(unconfirmed.splice(0))
         }),
       close: async () => {},
     }

@@ -19,7 +19,10 @@ import { localMirrors } from '../tasks/groups/synced-topics.ts'
 import type { Round } from '../tasks/merged-rounds.ts'
 import type { SyncTaskOptions } from '../tasks/sync-task.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'undisturbed'>
+type Parts = Pick<
+  EngineParts,
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'undisturbed' | 'journal'
+>
 
 /** The members of a link that these rounds use. */
 export interface GroupSyncingLink {

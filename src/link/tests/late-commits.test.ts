@@ -1,8 +1,8 @@
-/** The offset commit of a deposed link coordinator arrives after another node has taken over. */
+/** An offset commit, or the record of one, takes effect after the link has moved on. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
-import { syncing } from '../fakes/groups-fixture.ts'
+import { commitAtSource, here, mirroring, round, rows, syncing } from '../fakes/groups-fixture.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 
 /** Node 2 has just taken over. The group has offset 3, node 1's commit of 5 is in flight, and the source has 8. */
@@ -60,4 +60,19 @@ test('a failover right after the takeover still syncs the group once more', asyn
   const [row] = await rows
   deepEqual([row?.errorMessage, row?.groupOffsets?.[0]?.state, here()], [null, 'SYNCED', 8])
   await nodes.stop()
+})
+
+test('an offset is not restored while a newer record of its group may still become durable', async () => {
+  const fixture = await mirroring()
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  await round(fixture)
+  commitAtSource(fixture, 'billing', { 'orders/0': 7 })
+  fixture.cluster.groups.delete('billing')
+  fixture.cluster.areAppendsInDoubt = true
+  await round(fixture)
+  await round(fixture)
+  fixture.cluster.areAppendsInDoubt = false
+  await round(fixture)
+  await round(fixture)
+  deepEqual([here(fixture, 'billing'), rows(fixture)], [{ 'orders/0': 7 }, [['billing', 0, 'SYNCED', false]]])
 })

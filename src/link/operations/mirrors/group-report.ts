@@ -15,7 +15,7 @@ import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'runtime' | 'undisturbed'
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'runtime' | 'undisturbed' | 'journal'
 >
 
 /** A reverse waits this long for a group coordinator of the source that is loading or being replaced. */

@@ -25,7 +25,7 @@ import { checkGroupOffsets } from './check-group-offsets.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime' | 'undisturbed'
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime' | 'undisturbed' | 'journal'
 >
 
 /** A source that has not responded by then counts as dead. */

@@ -22,7 +22,7 @@ export interface GroupToSync {
 }
 
 export interface WriteGroupParts
-  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'undisturbed'> {
+  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'undisturbed' | 'journal'> {
   readonly linkId: Uuid
   readonly kind: GroupKind
   /** The filters can change while a round runs. */
@@ -94,12 +94,14 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
     if (isReplaced && row?.syncedOffset === write.offset) states.set({ ...row, syncedOffset: undefined })
   }
   const written = recordOf([...plan.writes, ...plan.owned], known)
-  if (written !== known.written) await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written })])
-
   const renewals = plan.owned.filter(
     offset => !found.hasMembers && needsRenewal(parts, states.of(group, placeText(offset))),
   )
   const writes = [...plan.writes, ...renewals]
+  // A record whose append has failed can still become durable. These offsets would then look like a client's.
+  if (writes.length > 0) await parts.journal.certain()
+  if (written !== known.written || (writes.length > 0 && written !== desired.groupOffsets(linkId, group)))
+    await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written })])
   const result: GroupCommit = writes.length === 0 ? { kind: 'committed' } : await kind.write(admin(), group, writes)
 
   for (const offset of [...plan.owned, ...plan.equal]) report(offset, held(offset))
