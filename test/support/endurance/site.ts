@@ -27,7 +27,7 @@ export interface Site extends Pick<ClientFixture, 'source' | 'cluster' | 'here' 
 }
 
 /** A busy machine needs minutes to recover 1,000 partitions. */
-export const PATIENT = { timeoutMs: 300_000, intervalMs: 2000 }
+export const PATIENT = { timeoutMs: 600_000, intervalMs: 2000 }
 
 const PRODUCER_EXPIRY_MS = '300000'
 
@@ -50,6 +50,13 @@ const OF_BROKERS = {
   'leader.imbalance.check.interval.seconds': '20',
   'log.index.size.max.bytes': '65536',
   'log.segment.delete.delay.ms': '5000',
+}
+
+/** The fixture's short timeouts would end leases whenever the machine is busy. */
+const OF_CLIENT_NODES = {
+  'destination.request.timeout.ms': '30000',
+  'lockstep.client.session.timeout.ms': '15000',
+  'lockstep.client.producer.id.expiration.ms': PRODUCER_EXPIRY_MS,
 }
 
 const EVERYTHING = [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }]
@@ -93,7 +100,7 @@ export async function startSite(opened: Opened, mode: Mode, folder: string): Pro
   const startNode = (nodeId: number): Promise<LockstepNode> =>
     mode === 'joined'
       ? opened.add(startJoinedNode(cluster, { nodeId, properties, env, deadlineMs: PATIENT.timeoutMs }))
-      : fixture.startNode({ 'lockstep.client.producer.id.expiration.ms': PRODUCER_EXPIRY_MS }, env)
+      : fixture.startNode(OF_CLIENT_NODES, env)
   const nodes = [await startNode(1001), await startNode(1002)] as const
   const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs: LINK_CONFIGS }
   const link = await eventually(() => MirrorLink.create(nodes[0], 'west', remote), { intervalMs: 1000 })
