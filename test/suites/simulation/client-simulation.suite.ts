@@ -1,14 +1,18 @@
 /** Two or three nodes of client mode between two brokers in memory, under faults and operator actions. */
 import { deepEqual } from 'node:assert/strict'
-import { test } from 'node:test'
-import { clientSimulator, simulateClient } from '../../support/simulation/client/simulate-client.ts'
+import { after, test } from 'node:test'
+import { clientSimulatorInWorker } from '../../support/simulation/client/in-worker.ts'
+import { simulateClient } from '../../support/simulation/client/simulate-client.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
-testHistories('applications see an exact mirror or a failure with a cause, and every action ends', clientSimulator, {
+const simulator = clientSimulatorInWorker()
+after(() => simulator.close())
+
+testHistories('applications see an exact mirror or a failure with a cause, and every action ends', simulator, {
   count: 40,
   kept: [
     1008, 3031, 3337, 10412, 100000039, 100000043, 100000062, 100001094, 100001263, 100002069, 100002077, 100002763,
-    100002944,
+    100002944, 1, 2, 7, 18, 23, 43,
   ],
   exercises: [
     'records',
