@@ -51,6 +51,17 @@ test('every family has its help, its type and the samples of what there is', () 
   doesNotMatch(text, /last_success_seconds\{link="west",task="AclSync"/)
 })
 
+test('a stopped mirror has series only as long as its topic exists', () => {
+  const fake = engine()
+  fake.mirrors = [
+    fakeMirror('kept', { status: 'STOPPED' }),
+    fakeMirror('gone', { status: 'STOPPED', isTopicDeleted: true }),
+  ]
+  const text = linkMetrics(fake, { perPartition: true })
+  match(text, /lockstep_mirror_state\{link="west",topic="kept",state="STOPPED"\} 1\n/)
+  doesNotMatch(text, /topic="gone"/)
+})
+
 test('figures of partitions can be joined to those of topics: the worst of a gauge, the sum of a counter', () => {
   const text = linkMetrics(engine(), { perPartition: false })
   match(text, /lockstep_mirror_lag_records\{link="west",topic="orders"\} 5\n/)

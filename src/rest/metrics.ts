@@ -452,7 +452,9 @@ export const linkMetricRows: readonly LinkMetric[] = [
 export function linkMetrics(engine: LinkEngine, options: { perPartition: boolean }): string {
   const links = engine.replayed ? engine.listLinks() : []
   const incidents = engine.incidentCounts()
-  const mirrors = engine.replayed ? engine.listMirrors({ link: undefined, status: undefined }) : []
+  const listed = engine.replayed ? engine.listMirrors({ link: undefined, status: undefined }) : []
+  // A stopped mirror outlasts its topic, so the series of deleted topics would accumulate until the link is deleted.
+  const mirrors = listed.filter(({ isTopicDeleted }) => !isTopicDeleted)
   const partitions = mirrors.reduce((sum, { lags }) => sum + lags.filter(({ isLedHere }) => isLedHere).length, 0)
   const coordinates = engine.ready
   const facts = {
