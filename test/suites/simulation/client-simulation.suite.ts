@@ -12,7 +12,7 @@ testHistories('applications see an exact mirror or a failure with a cause, and e
   count: 40,
   kept: [
     1008, 3031, 3337, 10412, 100000039, 100000043, 100000062, 100001094, 100001263, 100002069, 100002077, 100002763,
-    100002944, 1, 2, 7, 18, 23, 43,
+    100002944, 400001192, 1, 2, 7, 18, 23, 43,
   ],
   exercises: [
     'records',

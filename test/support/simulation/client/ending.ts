@@ -56,6 +56,8 @@ async function unsettledMirror(
   if (!mirror.topicId) return 'has no topic'
   if (mirror.mayWrite(APPLICATION)) return 'has no fence'
   if (hasFailed(view) && causeOf(site, mirror, view.reason).lasts) return undefined
+  // A foreign write can follow a failure with another cause.
+  if (hasFailed(view) && mirror.damage && mirror.isResumeRefused) return undefined
   if (hasFailed(view) || view.status === 'PAUSED') {
     operator.alter('resume', [mirror], { acceptFillers: true })
     return 'does not resume'

@@ -78,8 +78,11 @@ export class Operator {
         if (isStop) requestedMs[action] ??= site.elapsedMs
         else if (options.acceptFillers) requestedMs.acceptFillers ??= site.elapsedMs
       const rows = await engine.alterMirrors(LINK, action, { ...options, selection: { names }, validateOnly: false })
-      for (const { mirrorTopicName, errorCode } of rows)
-        if (isStop && errorCode === null) mirrors[names.indexOf(mirrorTopicName)]?.accepted.add('stop')
+      for (const { mirrorTopicName, errorCode, errorMessage } of rows) {
+        const mirror = mirrors[names.indexOf(mirrorTopicName)] as Mirror
+        if (isStop && errorCode === null) mirror.accepted.add('stop')
+        if (action === 'resume') mirror.isResumeRefused = /differs from the source/.test(errorMessage ?? '')
+      }
       return rows.map(({ errorMessage }) => errorMessage ?? 'accepted').join('; ')
     })
   }
