@@ -63,6 +63,8 @@ export class CutoverWatch {
   /** The topics whose block is kept, because their mirror has begun to stop or their link is deleted. */
   readonly #kept = new Set<string>()
   readonly #everKept = new Set<string>()
+  /** The topics whose late entries have no marker, and no link that knows of them. */
+  readonly #unmarked = new Set<string>()
 
   constructor(fixture: SimulationFixture) {
     this.#fixture = fixture
@@ -101,8 +103,10 @@ export class CutoverWatch {
 
   /** The deletion of a link warns that its blocks stay, and that a DENY may still arrive. */
   #onDeletion(link: LinkRecord | undefined): void {
-    const blocks = [...(link?.cutover?.blocks ?? []), ...lateBlocksOf(link?.cutover, this.#fixture.clock.nowMs())]
-    for (const { mirrorTopic } of blocks) for (const set of [this.#kept, this.#everKept]) set.add(mirrorTopic)
+    const late = lateBlocksOf(link?.cutover, this.#fixture.clock.nowMs())
+    for (const { mirrorTopic } of late) this.#unmarked.add(mirrorTopic)
+    for (const { mirrorTopic } of [...(link?.cutover?.blocks ?? []), ...late])
+      for (const set of [this.#kept, this.#everKept]) set.add(mirrorTopic)
   }
 
   #onMirror(record: MirrorRecord, durable: DesiredState): void {
@@ -153,7 +157,8 @@ export class CutoverWatch {
       const state = west && witness.durable.mirror(west.linkId, topic)?.state
       if (state === 'ACTIVE') yield `neither cluster accepts writes to ${topic}`
     }
-    if (cluster.acls.kind === 'acls' && cluster.acls.acls.some(({ principal }) => principal === 'User:*'))
+    const copied = cluster.acls.kind === 'acls' ? cluster.acls.acls : []
+    if (copied.some(({ principal, resourceName }) => principal === 'User:*' && !this.#unmarked.has(resourceName)))
       yield 'ACL sync has copied a write block'
   }
 }
