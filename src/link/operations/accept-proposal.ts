@@ -20,7 +20,7 @@ async function accept(context: Context, proposal: StateProposal, record: StateRe
   if (change.kind === 'source-epochs') {
     await context.journal.certain()
     const refusal = epochsRefusal(context.desired, proposal.leads, change.record) ?? staleness(proposal)
-    if (refusal === undefined) await context.journal.append([record])
+    if (refusal === undefined) await context.journal.appendProposal(record)
     return refusal
   }
   if (change.kind !== 'mirror') return `it may not write a record of kind ${change.kind}`

@@ -21,6 +21,8 @@ export class StateJournal {
   #takenTerm: number | undefined
   #waiting: Waiting[] = []
   #running: Promise<void> | undefined
+  /** Resolves when the last append of a proposal has ended. */
+  #proposed: Promise<void> | undefined
 
   /** `onFailure` is called after every append that failed. `keyId` returns the key id that a no-op records. */
   constructor(log: StateLog, onFailure: () => void = () => {}, keyId: () => string | undefined = () => undefined) {
@@ -55,6 +57,22 @@ export class StateJournal {
     if (this.isCoordinator && this.#log.leadership?.term !== this.#takenTerm)
       return Promise.reject(new NotLinkCoordinator('this node has not taken over the state topic yet'))
     return this.#enqueue(records)
+  }
+
+  /** Appends a record that the leader of a partition on another node has proposed. */
+  appendProposal(record: StateRecord): Promise<void> {
+    const appended = this.append([record])
+    this.#proposed = appended.catch(() => {})
+    return appended
+  }
+
+  /**
+   * Like `certain`, for the leader of a partition. Its predecessor can replay an accepted proposal, and act on it, before
+   * this node has.
+   */
+  async certainOfProposals(): Promise<void> {
+    await this.#proposed
+    await this.certain()
   }
 
   #enqueue(records: readonly StateRecord[]): Promise<void> {

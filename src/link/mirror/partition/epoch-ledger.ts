@@ -67,22 +67,24 @@ export class EpochLedger {
     added: readonly EpochRange[],
     log: { readonly logStartOffset: number; readonly logEndOffset: number; readonly leaderEpoch: number },
   ): Promise<void> {
-    const known = this.ranges(log.logEndOffset)
-    const isLedKnown = !this.#recordsLed || this.#ledEpochs.includes(log.leaderEpoch)
-    if (added.length === 0 && known.length === this.#recorded().length && isLedKnown) return
-    // A range is dead when the next one begins at or below the log start.
-    const alive = known.filter(
-      (_, index) => (known[index + 1]?.firstOffset ?? Number.MAX_SAFE_INTEGER) > log.logStartOffset,
-    )
-    const ranges = [...alive, ...added].slice(-rangesMax)
-    const ledEpochs = isLedKnown ? this.#ledEpochs : [...this.#ledEpochs, log.leaderEpoch].slice(-ledEpochsMax)
-    await this.#write({ ranges, ledEpochs })
+    const isLedKnown = (): boolean => !this.#recordsLed || this.#ledEpochs.includes(log.leaderEpoch)
+    if (added.length === 0 && this.ranges(log.logEndOffset).length === this.#recorded().length && isLedKnown()) return
+    await this.#write(() => {
+      const known = this.ranges(log.logEndOffset)
+      // A range is dead when the next one begins at or below the log start.
+      const alive = known.filter(
+        (_, index) => (known[index + 1]?.firstOffset ?? Number.MAX_SAFE_INTEGER) > log.logStartOffset,
+      )
+      const ranges = [...alive, ...(added[0]?.epoch === known.at(-1)?.epoch ? added.slice(1) : added)].slice(-rangesMax)
+      const ledEpochs = isLedKnown() ? this.#ledEpochs : [...this.#ledEpochs, log.leaderEpoch].slice(-ledEpochsMax)
+      return { ranges, ledEpochs }
+    })
   }
 
   /** Durably drops the ranges from `endOffset` on, after the log was truncated there. */
   async truncateTo(endOffset: number): Promise<void> {
-    const ranges = this.ranges(endOffset)
-    if (ranges.length < this.#recorded().length) await this.#write({ ranges })
+    if (this.ranges(endOffset).length < this.#recorded().length)
+      await this.#write(() => ({ ranges: this.ranges(endOffset) }))
   }
 
   /**
@@ -90,7 +92,7 @@ export class EpochLedger {
    * only on the current state, so this rejects or resolves with `ranges` up to date.
    */
   async confirm(): Promise<void> {
-    if (this.#recordsLed) await this.#write({})
+    if (this.#recordsLed) await this.#write(() => ({}))
   }
 
   get gaps(): GapState | undefined {
@@ -100,7 +102,7 @@ export class EpochLedger {
 
   /** Resolves when the state is durable. */
   saveGaps(gaps: GapState | undefined): Promise<void> {
-    return this.#write({ gaps })
+    return this.#write(() => ({ gaps }))
   }
 
   /** Changes with every state transition of the mirror. */
@@ -109,10 +111,18 @@ export class EpochLedger {
     return mirrors.find(({ state }) => state !== 'STOPPED')?.stateEpoch ?? -1
   }
 
-  #write(change: Partial<Omit<SourceEpochsRecord, keyof LedgerKey>>): Promise<void> {
-    return this.#writes.run(() => {
-      const record = { ...this.#key, ranges: this.#recorded(), ledEpochs: this.#ledEpochs, gaps: this.gaps, ...change }
-      return this.#journal.report([sourceEpochsStateRecord(record)], leads =>
+  /** A record that is derived from outdated ranges would make the source look truncated, or our batches foreign. */
+  #write(change: () => Partial<Omit<SourceEpochsRecord, keyof LedgerKey>>): Promise<void> {
+    return this.#writes.run(async () => {
+      await this.#journal.certainOfProposals()
+      const record = {
+        ...this.#key,
+        ranges: this.#recorded(),
+        ledEpochs: this.#ledEpochs,
+        gaps: this.gaps,
+        ...change(),
+      }
+      await this.#journal.report([sourceEpochsStateRecord(record)], leads =>
         epochsRefusal(this.#desired, leads, record),
       )
     })
