@@ -1,3 +1,4 @@
+/** The verdict of the endurance run on series that grow and series that level off. */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { levelOff } from '../support/endurance/level-off.ts'

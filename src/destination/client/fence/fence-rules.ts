@@ -1,7 +1,6 @@
 /** Which ACLs let a client write to a mirror, which keep it out, and which would lock the link out. */
 import { listed } from '../../../core/listed.ts'
-import { coversName } from '../../../link/ports/acl-names.ts'
-import type { AclBinding, AclRefusal } from '../../../link/ports/index.ts'
+import { type AclBinding, type AclRefusal, coversName } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS, WILDCARD } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
 import { coversTopic } from '../cache/acl-cache.ts'

@@ -3,8 +3,7 @@
  * locks out every principal that it does not name, the nodes too. A mirror is fenced by that very rule.
  */
 
-import { coversName } from '../../../link/ports/acl-names.ts'
-import type { AclBinding } from '../../../link/ports/index.ts'
+import { type AclBinding, coversName } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS, aclKey, WILDCARD } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
 import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
