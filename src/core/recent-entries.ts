@@ -1,6 +1,6 @@
 /**
- * Things made on demand by name and forgotten again, so that names chosen by clients cost bounded memory; quotas keep
- * their measurements in it.
+ * Things made on demand by name and forgotten again, so that names chosen by clients cost bounded memory, such as
+ * the measurements of quotas and the coordinators of groups.
  */
 
 export interface RecentEntriesOptions<T> {

@@ -152,6 +152,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     onDisturbed: topicIds => fence.disturbed(topicIds),
     async onDeleted(topic) {
       searches.forget(topic.topicId)
+      membership.forget(topic.topicId)
       fence.configs.releases.end(topic.topicId)
       if (!coordinates()) return false
       await Promise.all([appender.forget(topic.topicId, topic.partitions), fence.configs.forget(topic)])

@@ -7,6 +7,7 @@ import { Backoff } from '../../core/backoff.ts'
 import type { Batcher } from '../../core/batcher.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Random } from '../../core/random.ts'
+import { RecentEntries } from '../../core/recent-entries.ts'
 import { NotLinkCoordinator } from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { ClusterView } from '../cluster-view.ts'
@@ -19,6 +20,8 @@ export interface GroupCoordinatorsOptions {
 }
 
 const RETRY_DEADLINE_MS = 15_000
+/** Groups come and go, and nothing reports the end of one. */
+const REMEMBERED = { max: Number.POSITIVE_INFINITY, forgetMs: 15 * 60_000 }
 
 export const isCoordinatorError = (errorCode: number): boolean =>
   errorCode === ErrorCode.NOT_COORDINATOR ||
@@ -27,7 +30,7 @@ export const isCoordinatorError = (errorCode: number): boolean =>
 
 export class GroupCoordinators {
   readonly #options: GroupCoordinatorsOptions
-  readonly #known = new Map<string, number>()
+  readonly #known = new RecentEntries<{ brokerId?: number | undefined }>({ ...REMEMBERED, create: () => ({}) })
   readonly #find: NamesCall<Coordinators>
   readonly #delay: Batcher<number, unknown>
   #turn = 0
@@ -46,16 +49,15 @@ export class GroupCoordinators {
     const { clock, random } = this.#options
     const backoff = new Backoff({ initialMs: 200, maxMs: 2000, random })
     const deadlineMs = clock.monotonicMs() + RETRY_DEADLINE_MS
+    const known = this.#known.get(groupId, clock.monotonicMs())
     for (;;) {
       try {
-        const brokerId =
-          this.#known.get(groupId) ?? checked('FindCoordinator', (await this.#find([groupId])).get(groupId)).nodeId
-        this.#known.set(groupId, brokerId)
-        return await request(brokerId)
+        known.brokerId ??= checked('FindCoordinator', (await this.#find([groupId])).get(groupId)).nodeId
+        return await request(known.brokerId)
       } catch (error) {
         if (error instanceof NotLinkCoordinator) throw error
         if (error instanceof BrokerError && !isCoordinatorError(error.errorCode)) return error.errorCode
-        this.#known.delete(groupId)
+        known.brokerId = undefined
         if (clock.monotonicMs() >= deadlineMs) return ErrorCode.COORDINATOR_NOT_AVAILABLE
         await this.#delay.call(backoff.nextMs())
       }

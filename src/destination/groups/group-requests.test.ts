@@ -139,6 +139,20 @@ test('groups that are asked about together share requests, and members of both p
   strictEqual(brokers.requested.filter(requested => requested.endsWith('FindCoordinatorRequest')).length, 1)
 })
 
+test('the coordinator of a group that is no longer used is forgotten', async () => {
+  const { groups, coordinator, brokers, clock } = fixture()
+  const lookups = (): number => brokers.requested.filter(request => request.includes('FindCoordinator')).length
+  coordinator.set('gone', 1).set('used', 1)
+  await Promise.all([groups.read('gone'), groups.read('used')])
+  for (let step = 0; step < 2; step++) {
+    await clock.advance(10 * 60_000)
+    await groups.read('used')
+  }
+  strictEqual(lookups(), 1)
+  await groups.read('gone')
+  strictEqual(lookups(), 2)
+})
+
 test('500 groups take one request per coordinator, also when they have all moved', async () => {
   const { groups, coordinator, brokers, clock } = fixture()
   const ids = Array.from({ length: 500 }, (_, index) => `g${index}`)

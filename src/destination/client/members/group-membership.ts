@@ -87,6 +87,10 @@ export class GroupMembership implements Membership {
     return tenure
   }
 
+  forget(topicId: Uuid): void {
+    for (const [key, held] of this.#tenures) if (held.topicId === topicId) this.#tenures.delete(key)
+  }
+
   hasLease(): boolean {
     const { group } = this.#options
     return !this.#isClosing && group.isCurrent && this.#storedAssignmentId === group.assignment?.id

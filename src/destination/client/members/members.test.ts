@@ -94,6 +94,15 @@ for (const leaver of ['first', 'second'] as const)
     notEqual(stays.stateLog.leadership.term, undefined)
   })
 
+test('the tenures of a deleted topic are forgotten, and those of other topics stay', async t => {
+  const { membership } = await (await MembersBench.start(t)).join(1)
+  const otherId = uuidFromBytes(Buffer.alloc(16, 8))
+  const [ofDeleted, ofOther] = [membership.tenureOf(topicId, 0), membership.tenureOf(otherId, 0)]
+  membership.forget(topicId)
+  notEqual(membership.tenureOf(topicId, 0)?.id, ofDeleted?.id)
+  equal(membership.tenureOf(otherId, 0), ofOther)
+})
+
 test('a restart is clean after a stop, and after a crash only once the old requests must have ended', async t => {
   const bench = await MembersBench.start(t)
   await bench.settled((await bench.join(1)).close())

@@ -28,6 +28,8 @@ export interface Membership extends ClusterView {
   owns(topicId: Uuid, partition: number): boolean
   /** A tenure begins only after this node has replayed all state that earlier owners could have seen. */
   tenureOf(topicId: Uuid, partition: number): Tenure | undefined
+  /** Ends the tenures of a deleted topic. */
+  forget(topicId: Uuid): void
   /**
    * A writer checks this and its tenure's id in the turn in which it sends. Every rebalance suspends the lease briefly,
    * also for the partitions that stay.

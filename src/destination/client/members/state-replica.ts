@@ -9,6 +9,7 @@ import { Listeners } from './listeners.ts'
 import type { RemoteTopic } from './remote-topic.ts'
 import { SignedState, type SignedStateOptions } from './signed-state.ts'
 import { isStoreRecord, storeKeyOf } from './store-records.ts'
+import { WriteOffsets } from './write-offsets.ts'
 
 /** How long this node waits to replay up to an offset that is known to exist. */
 const BEHIND_MS = 8000
@@ -29,8 +30,7 @@ export class StateReplica {
   readonly #topic: RemoteTopic
   readonly #replayed: ReplayedTopic
   readonly #reader: CommittedReader
-  /** The offset of the last batch with each key. */
-  readonly #written = new Map<string, number>()
+  readonly #written = new WriteOffsets()
   readonly #catchUps = new Batcher<undefined, undefined>(calls => this.#replayToEnd().then(() => calls))
   #engineOffset = -1
   /** The engine's batches from before it subscribed. */
@@ -72,9 +72,9 @@ export class StateReplica {
     return this.#reader.transientError
   }
 
-  /** The offset of the last batch with the record's key, or -1. */
-  writtenAt({ key }: StateRecord): number {
-    return this.#written.get(key.toString('latin1')) ?? -1
+  /** The offset of the last batch with the record's key, or -1. It can be too high for a key without a value. */
+  writtenAt(record: StateRecord): number {
+    return this.#written.of(record)
   }
 
   /** Resolves when everything that was committed is replayed. */
@@ -142,7 +142,7 @@ export class StateReplica {
       this.#toEngine(ofEngine)
     }
     for (const record of records) {
-      this.#written.set(record.key.toString('latin1'), offset)
+      this.#written.add(record, offset)
       if (!isStoreRecord(record)) continue
       const key = storeKeyOf(record)
       if (record.value === null) this.stored.delete(key)
