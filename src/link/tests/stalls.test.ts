@@ -81,6 +81,7 @@ test('a sink that never ends holds up the restart of nobody else, and is not res
     view().reason ?? '',
     /no progress at offset 10 while the source ends at 20; no fetch response was received; the restart is blocked/,
   )
+  equal(view().lags[0]?.lag, 10)
   deepEqual(fixture.source.fetched, ['orders-1'])
   stuck.resolve()
   await pass(5)

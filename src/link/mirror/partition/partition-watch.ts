@@ -85,6 +85,9 @@ export class PartitionWatch {
     const logEnd = metrics.logState()?.logEndOffset
     if (logEnd === undefined || logEnd !== this.#logEnd || !pipeline.isWanted) return this.excuse()
     if (sourceEnd <= logEnd) return this.#goesOn()
+    // The lag must show these records, although no fetch response has.
+    const { seenAtMs: receivedMs } = metrics.lag
+    if (receivedMs !== undefined) metrics.lag.seen({ highWatermark: sourceEnd, sentMs: this.#checkedAtMs, receivedMs })
     const isFirst = this.#backoff.attempts === 0
     const what = `no progress at offset ${logEnd} while the source ends at ${sourceEnd}`
     const cause = this.#cause()
