@@ -255,7 +255,10 @@ test('a mirror whose records a quota withholds is ACTIVE, but not HEALTHY [statu
       async () => {
         const mirror = await describe(node)
         ok(
-          mirror.health_reasons?.some(({ code }) => code === 'LAGGING'),
+          // The second follows the first after a few minutes.
+          mirror.health_reasons?.some(
+            ({ code, message }) => code === 'LAGGING' || (code === 'PARTITION_BLOCKED' && /client quota/.test(message)),
+          ),
           JSON.stringify(mirror),
         )
         return mirror
