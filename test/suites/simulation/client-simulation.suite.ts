@@ -1,14 +1,10 @@
 /** Two or three nodes of client mode between two brokers in memory, under faults and operator actions. */
 import { deepEqual } from 'node:assert/strict'
-import { after, test } from 'node:test'
-import { clientSimulatorInWorker } from '../../support/simulation/client/in-worker.ts'
+import { test } from 'node:test'
 import { simulateClient } from '../../support/simulation/client/simulate-client.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
-const simulator = clientSimulatorInWorker()
-after(() => simulator.close())
-
-testHistories('applications see an exact mirror or a failure with a cause, and every action ends', simulator, {
+testHistories('applications see an exact mirror or a failure with a cause, and every action ends', 'simulate:client', {
   count: 40,
   kept: [
     1008, 3031, 3337, 10412, 100000039, 100000043, 100000062, 100001094, 100001263, 100002069, 100002077, 100002763,

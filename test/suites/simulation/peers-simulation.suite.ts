@@ -5,11 +5,11 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { testHistories } from '../../support/simulation/histories.ts'
-import { peersSimulator, simulatePeers } from '../../support/simulation/peers/simulate-peers.ts'
+import { simulatePeers } from '../../support/simulation/peers/simulate-peers.ts'
 
 testHistories(
   'two clusters return to one writer and its mirror, lose nothing silently, and no group skips a record',
-  peersSimulator,
+  'simulate:peers',
   {
     count: 60,
     kept: [700_000_876],

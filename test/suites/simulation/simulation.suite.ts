@@ -3,9 +3,9 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { testHistories } from '../../support/simulation/histories.ts'
-import { engineSimulator, simulate } from '../../support/simulation/simulate.ts'
+import { simulate } from '../../support/simulation/simulate.ts'
 
-testHistories('every rule holds in new random histories', engineSimulator, {
+testHistories('every rule holds in new random histories', 'simulate', {
   count: 300,
   kept: [4_564_984, 100_000_015, 100_000_186, 100_000_225, 200_001_200, 500_000_164, 500_000_527],
   exercises: [

@@ -1,16 +1,11 @@
 /** Runs a simulator over many seeds: as a test, with new seeds for each commit, and as a command. */
 import { createHash } from 'node:crypto'
-import { test } from 'node:test'
+import { after, test } from 'node:test'
 import { parseArgs } from 'node:util'
 import { messageOf } from '../../../src/core/errors.ts'
 import { git } from '../runner/changed-suites.ts'
-
-export interface Simulator {
-  /** The npm script that calls `runCommand` for it. */
-  readonly script: string
-  /** Rejects if a rule is broken. Resolves to how often things happened, which shows that the rules were exercised. */
-  readonly run: (seed: number) => Promise<Readonly<Record<string, number>>>
-}
+import { simulatorInWorker } from './in-worker.ts'
+import type { Simulator } from './simulator.ts'
 
 export interface Histories {
   readonly count: number
@@ -47,7 +42,10 @@ async function runSeeds(
     }
 }
 
-export function testHistories(name: string, simulator: Simulator, { count, kept = [], exercises }: Histories): void {
+/** `script` names the simulator. */
+export function testHistories(name: string, script: string, { count, kept = [], exercises }: Histories): void {
+  const simulator = simulatorInWorker(script)
+  after(() => simulator.close())
   const first = firstSeed()
   const totals: Record<string, number> = {}
   const testSeeds = (title: string, seeds: readonly number[]): void =>

@@ -6,7 +6,7 @@ import { AssertionError } from 'node:assert'
 import { messageOf } from '../../../../src/core/errors.ts'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
 import { FindCoordinatorApi } from '../../../../src/protocol/messages/10-find-coordinator.ts'
-import type { Simulator } from '../histories.ts'
+import type { Simulator } from '../simulator.ts'
 import {
   APPLICATION,
   aclOf,

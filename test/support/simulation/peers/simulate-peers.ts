@@ -2,7 +2,7 @@
 // the way back to one writer and a mirror that is the same.
 
 import { equal } from 'node:assert/strict'
-import type { Simulator } from '../histories.ts'
+import type { Simulator } from '../simulator.ts'
 import { bringTogether } from './bring-together.ts'
 import { actAtRandom, heal } from './peer-actions.ts'
 import { PeersRun } from './peers-run.ts'
