@@ -4,6 +4,7 @@
  */
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { readdir } from 'node:fs/promises'
+import { defaultIncludedTopicConfigs } from '../../../src/link/config/link-config-rows.ts'
 import { type ClientFixture, startClientFixture } from '../client-mode/client-fixture.ts'
 import { javaProperties } from '../clients/client-security.ts'
 import { PERMISSIONS } from '../degraded/joined-site.ts'
@@ -70,6 +71,8 @@ const LINK_CONFIGS = {
   'consumer.offset.sync.ms': '5000',
   'consumer.offset.group.filters': JSON.stringify({ groupFilters: EVERYTHING }),
   'group.sync.state.max.age.ms': '120000',
+  // Retention and compaction need closed segments.
+  'topic.config.sync.include': [...defaultIncludedTopicConfigs, 'segment.ms', 'min.cleanable.dirty.ratio'].join(),
   'acl.sync.enable': 'true',
   'acl.filters': JSON.stringify({ aclFilters: [EVERY_ACL] }),
   'auto.create.mirror.topics.enable': 'true',
