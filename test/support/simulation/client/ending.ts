@@ -51,7 +51,6 @@ async function unsettledMirror(
   { mirror, view }: { readonly mirror: Mirror; readonly view: MirrorView },
 ): Promise<string | undefined> {
   if (view.status === 'STOPPED') return undefined
-  if (view.health.reasons.some(({ code }) => code === 'STALE_METADATA')) return 'has outdated metadata'
   if (mirror.isReleased) return 'is writable, but has not stopped'
   if (!mirror.topicId) return 'has no topic'
   if (mirror.mayWrite(APPLICATION)) return 'has no fence'

@@ -72,6 +72,8 @@ export class Mirror {
   readonly accepted = new Set<'create' | 'stop'>()
   /** The configs that differed from the source's when applications could first write. */
   keptConfigs: string[] = []
+  /** The last promote or failover got an error, so the operator may have to repeat it. */
+  isStopRefused = false
   /** The last resume was refused, because the mirror differs from the source. */
   isResumeRefused = false
   isReleased = false

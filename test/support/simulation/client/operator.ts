@@ -77,10 +77,12 @@ export class Operator {
       for (const { requestedMs } of mirrors)
         if (isStop) requestedMs[action] ??= site.elapsedMs
         else if (options.acceptFillers) requestedMs.acceptFillers ??= site.elapsedMs
+      if (isStop) for (const mirror of mirrors) mirror.isStopRefused = true
       const rows = await engine.alterMirrors(LINK, action, { ...options, selection: { names }, validateOnly: false })
       for (const { mirrorTopicName, errorCode, errorMessage } of rows) {
         const mirror = mirrors[names.indexOf(mirrorTopicName)] as Mirror
         if (isStop && errorCode === null) mirror.accepted.add('stop')
+        if (isStop) mirror.isStopRefused = errorCode !== null
         if (action === 'resume') mirror.isResumeRefused = /differs from the source/.test(errorMessage ?? '')
       }
       return rows.map(({ errorMessage }) => errorMessage ?? 'accepted').join('; ')

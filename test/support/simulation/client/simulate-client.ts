@@ -189,15 +189,19 @@ class History {
     const site = this.#site
     site.note('all mirrors have settled')
     const running = (): Mirror[] => site.mirrors.filter(mirror => mirror.topicId && !mirror.isReleased)
-    for (const mirror of running()) {
+    const stop = (mirror: Mirror): void => {
       const isActive = site.coordinator && viewOf(site.coordinator, mirror)?.status === 'ACTIVE'
       if (isActive) site.count('caught-up mirrors')
       if (isActive && !hasTombstones(mirror) && site.random() < 0.7) this.#operator.alter('promote', [mirror])
       else this.#operator.alter('failover', [mirror], { acceptFillers: true })
     }
+    for (const mirror of running()) stop(mirror)
     await this.#until(async () => {
-      const names = running().map(({ name }) => name)
-      return (await unsettled(site, this.#operator)) ?? (names.length > 0 ? `${names} does not stop` : undefined)
+      const text = await unsettled(site, this.#operator)
+      if (text !== undefined || running().length === 0) return text
+      // A connection that the last fault has cut can fail a request when all looks settled.
+      for (const mirror of running()) if (mirror.isStopRefused) stop(mirror)
+      return `${running().map(({ name }) => name)} does not stop`
     })
     const { coordinator } = site
     for (const mirror of site.mirrors) if (coordinator && mirror.topicId) await checkStopped(site, mirror, coordinator)
