@@ -1,3 +1,5 @@
+/** The offsets of keys stay safe for compare-and-set when tombstones are forgotten. */
+/** The offsets of the state topic's keys, also after old tombstones are forgotten. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { StateRecord } from '../../../link/ports/index.ts'
