@@ -61,8 +61,10 @@ function* mirrorProblems(fixture: SimulationFixture, record: MirrorRecord, view:
     const isExact = view.lags[partition]?.isLedHere && marginMs(lagMs ?? 0) === responseMs.sound
     if (lagMs !== null && !holds(isExact ? lagMs + responseMs.sound : Math.max(lagMs, estimatedMs)))
       yield untrue(`reports a lag of ${lagMs} ms`)
-    // The lag in records is that of the last response. This process must have received one for a partition that it leads.
-    const unknownMs = view.lags[partition]?.isLedHere ? nowMs - fixture.process.startedMs : nowMs
+    // The lag in records is that of the last response. This process must have received one for a partition that it
+    // leads, unless a stop has recorded the lag.
+    const isOwn = view.lags[partition]?.isLedHere && record.stopPoints.length === 0
+    const unknownMs = isOwn ? nowMs - fixture.process.startedMs : nowMs
     const ageMs = lastFetchTimeMs === null ? unknownMs : clock.nowMs() - lastFetchTimeMs
     if (lag === 0 && !holds(ageMs + marginMs(ageMs))) yield untrue('reports a lag of 0')
   }
