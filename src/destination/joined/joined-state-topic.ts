@@ -2,6 +2,7 @@
  * `__lockstep_state` in joined mode. The node that leads it is the link coordinator and appends to it. Other nodes read
  * it from the leader, and propose records through `__lockstep_inbox`. Must be subscribed to the controller.
  */
+
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
@@ -27,6 +28,7 @@ import type { InboxReader } from '../internal-topics/inbox-reader.ts'
 import { PendingProposals } from '../internal-topics/pending-proposals.ts'
 import type { InboxProposal, ProposalSignatures } from '../internal-topics/proposal-codec.ts'
 import type { TopicWriter } from '../internal-topics/topic-writer.ts'
+import { WriteOffsets } from '../internal-topics/write-offsets.ts'
 import { LedTopic } from '../led-topic.ts'
 import { ReplayedTopic } from '../replayed-topic.ts'
 import type { OwnTopic } from './own-topic.ts'
@@ -70,7 +72,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
   readonly #handOver: StateHandOver
   readonly #listeners = new Set<() => void>()
   /** The offset of each key's last record. A proposal that was decided without that record is stale. */
-  readonly #written = new Map<string, number>()
+  readonly #written = new WriteOffsets()
   #onProposal: ((proposal: StateProposal) => Promise<void>) | undefined
   #led: LedTopic | undefined
   #reader: CommittedReader | undefined
@@ -121,7 +123,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
   open(onRecords: (records: readonly StateRecord[]) => void): Promise<void> {
     return this.#queue.run(async () => {
       this.#replayed.onRecords = (records, offset) => {
-        for (const { key } of records) this.#written.set(key.toString('latin1'), offset)
+        for (const record of records) this.#written.add(record, offset)
         onRecords(records)
         this.#proposals.replayed(records, offset)
       }
@@ -243,7 +245,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
     await this.#onProposal?.({
       sender: `node ${sender}`,
       records,
-      isCurrent: () => records.every(({ key }) => (this.#written.get(key.toString('latin1')) ?? -1) < decidedAt),
+      isCurrent: () => records.every(record => this.#written.of(record) < decidedAt),
       leads: this.#ledBy(sender),
     })
   }

@@ -3,13 +3,13 @@ import { LATEST } from '../../../client/partition-requests.ts'
 import { Batcher } from '../../../core/batcher.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { CommittedReader } from '../../internal-topics/committed-reader.ts'
+import { WriteOffsets } from '../../internal-topics/write-offsets.ts'
 import { ReplayedTopic } from '../../replayed-topic.ts'
 import type { Environment } from './environment.ts'
 import { Listeners } from './listeners.ts'
 import type { RemoteTopic } from './remote-topic.ts'
 import { SignedState, type SignedStateOptions } from './signed-state.ts'
 import { isStoreRecord, storeKeyOf } from './store-records.ts'
-import { WriteOffsets } from './write-offsets.ts'
 
 /** How long this node waits to replay up to an offset that is known to exist. */
 const BEHIND_MS = 8000

@@ -2,7 +2,7 @@
 /** The offsets of the state topic's keys, also after old tombstones are forgotten. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { StateRecord } from '../../../link/ports/index.ts'
+import type { StateRecord } from '../../link/ports/index.ts'
 import { WriteOffsets } from './write-offsets.ts'
 
 const value = (key: string): StateRecord => ({ key: Buffer.from(key), value: Buffer.from(key) })

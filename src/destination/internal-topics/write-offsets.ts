@@ -1,5 +1,5 @@
 /** Where each key of the state topic was last written. Compare-and-set reads this to detect an outdated decision. */
-import type { StateRecord } from '../../../link/ports/index.ts'
+import type { StateRecord } from '../../link/ports/index.ts'
 
 /** Every deleted topic leaves several tombstones per partition. */
 const TOMBSTONES_MAX = 10_000
