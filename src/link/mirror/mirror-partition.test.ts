@@ -28,7 +28,8 @@ function lagging(stored: readonly (typeof OLD)[]) {
     throw new Error('the link state changed concurrently')
   }
   const key = { topicId: ZERO_UUID, partition: 0, sourceClusterId: 'source' }
-  const ledger = new EpochLedger(key, { desired, journal: { report }, recordsLed: true } as unknown as LedgerOptions)
+  const journal = { report, certainOfProposals: async () => {} }
+  const ledger = new EpochLedger(key, { desired, journal, recordsLed: true } as unknown as LedgerOptions)
   const partition = new MirrorPartition({
     sourceTopicId: ZERO_UUID,
     log: { state: () => ({ logStartOffset: 0, logEndOffset: 100 }), reclaim: async () => {} },
