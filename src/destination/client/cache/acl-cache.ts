@@ -66,7 +66,7 @@ export class AclCache {
   /** Resolves to true if the ACLs have changed. */
   async poll(): Promise<boolean> {
     const version = this.#version
-    const found = await this.#client.describeAcls().catch(error => {
+    const found = await this.#describe().catch(error => {
       if (error instanceof SourceError && error.failure === 'authorization') return 'not-authorized' as const
       throw error
     })
@@ -101,7 +101,7 @@ export class AclCache {
         if (isPresent) this.#acls.set(aclKey(acl), acl)
         else this.#acls.delete(aclKey(acl))
       this.#byTopic = undefined
-      if (changed.length > 0) await this.#propagation.wait(brokerId => this.#shows(brokerId, changed, isPresent))
+      if (changed.length > 0) await this.#propagation.confirm(brokerId => this.#shows(brokerId, changed, isPresent))
       return refused
     } catch (error) {
       if (!isPresent) this.#lostDeletions++
@@ -113,10 +113,14 @@ export class AclCache {
 
   /** Some authorizers refuse even a change without effect. The operator may have made it by other means. */
   async #stillNeeded(refused: AclRefusal[], isPresent: boolean): Promise<AclRefusal[]> {
-    const found = refused.length === 0 ? undefined : await this.#client.describeAcls().catch(() => undefined)
+    const found = refused.length === 0 ? undefined : await this.#describe().catch(() => undefined)
     if (!found) return refused
     const shown = new Set(found.map(aclKey))
     return refused.filter(({ acl }) => shown.has(aclKey(acl)) !== isPresent)
+  }
+
+  #describe(): ReturnType<typeof describeAcls> {
+    return this.#propagation.read((to, signal) => describeAcls(to, { signal }))
   }
 
   async #shows(brokerId: number, acls: readonly AclBinding[], isPresent: boolean): Promise<boolean> {

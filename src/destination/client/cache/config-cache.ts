@@ -14,7 +14,7 @@ import { explained } from '../../../metadata/missing-permission.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { requireSuccess } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
-import { type ConfigChanges, configAlterations, sendToAny } from './admin-requests.ts'
+import { type ConfigChanges, configAlterations } from './admin-requests.ts'
 import type { Propagation } from './propagation.ts'
 
 type Topic = Pick<DestinationTopic, 'name' | 'topicId'>
@@ -23,7 +23,6 @@ type Overrides = ReadonlyMap<string, string>
 const TOPICS_PER_REQUEST = 250
 
 export class ConfigCache {
-  readonly #client: KafkaClient
   readonly #propagation: Propagation
   readonly #alter: ReturnType<typeof configAlterations>
   readonly #validate: ReturnType<typeof configAlterations>
@@ -37,7 +36,6 @@ export class ConfigCache {
   })
 
   constructor(client: KafkaClient, propagation: Propagation, underLease: SendChange) {
-    this.#client = client
     this.#propagation = propagation
     this.#alter = configAlterations(client, underLease)
     this.#validate = configAlterations(client, send => send(), true)
@@ -81,7 +79,7 @@ export class ConfigCache {
   async #read(topics: readonly Topic[]): Promise<Uuid[]> {
     const before = topics.map(({ topicId }) => this.#overrides.get(topicId))
     const names = [...new Set(topics.map(({ name }) => name))]
-    const results = await sendToAny(this.#client, (to, signal) => describeConfigs(to, names, { signal }))
+    const results = await this.#propagation.read((to, signal) => describeConfigs(to, names, { signal }))
     return topics.flatMap(({ name, topicId }, index) => {
       const known = this.#overrides.get(topicId)
       // The response may be older than a change of this node.
@@ -113,7 +111,7 @@ export class ConfigCache {
       if (result.errorCode !== ErrorCode.NONE) return { ...result, behind: [] }
       const known = this.#overrides.get(topicId)
       if (known) this.#overrides.set(topicId, applied(known, changes))
-      const behind = await this.#propagation.wait(async id =>
+      const behind = await this.#propagation.confirm(async id =>
         shows(await this.#describeAt(id, { name, keys }), changes),
       )
       return { ...result, behind }

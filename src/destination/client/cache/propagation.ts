@@ -3,20 +3,51 @@
  * them. Otherwise the next poll could undo it in the cache, and a leader could reject a write that the change permits.
  */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { abortable } from '../../../core/abort.ts'
 import { type Clock, sharedSleep } from '../../../core/clock.ts'
+import { SourceError } from '../../../core/source-error.ts'
+import type { BrokerConnection } from '../../../network/broker-connection.ts'
+import { sendToAny } from './admin-requests.ts'
+
+type Shows = (brokerId: number) => Promise<boolean>
 
 const WAIT_MS = 5000
 const POLL_MS = 20
+/** After this long, a change that no broker shows counts as undone by another client. */
+const LAG_MS_MAX = 20_000
 
 export class Propagation {
-  readonly #pool: KafkaClient['pool']
+  readonly #client: KafkaClient
   readonly #clock: Clock
   readonly #pause: () => Promise<void>
+  /** The last change, unless every broker has confirmed it. A broker that shows it has the earlier ones too. */
+  #unconfirmed: { readonly shows: Shows; readonly untilMs: number } | undefined
 
   constructor(client: KafkaClient, clock: Clock) {
-    this.#pool = client.pool
+    this.#client = client
     this.#clock = clock
     this.#pause = sharedSleep(clock, POLL_MS)
+  }
+
+  /** As `wait`, for a change of this node that `read` must reflect. */
+  async confirm(shows: Shows): Promise<number[]> {
+    const behind = await this.wait(shows)
+    this.#unconfirmed = behind.length > 0 ? { shows, untilMs: this.#clock.monotonicMs() + LAG_MS_MAX } : undefined
+    return behind
+  }
+
+  /** Sends a request to a broker that has applied this node's changes. */
+  read<T>(send: (to: BrokerConnection, signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { pool, timeout } = this.#client
+    const { shows, untilMs = 0 } = this.#unconfirmed ?? {}
+    if (!shows || this.#clock.monotonicMs() >= untilMs) return sendToAny(this.#client, send)
+    return timeout.run(async signal => {
+      const showing = pool.brokers.map(async ({ id }) => ((await shows(id)) ? id : Promise.reject()))
+      const first = Promise.any(showing).catch(() => {
+        throw new SourceError('retriable', 'no broker has applied the last change of configs or ACLs yet')
+      })
+      return await send(await pool.sharedTo(await abortable(first, signal), signal), signal)
+    })
   }
 
   /** One entry per live broker. It is undefined if the request has failed, or had no response in time. */
@@ -27,8 +58,8 @@ export class Propagation {
   }
 
   /** Resolves to the live brokers that did not confirm the change in time. A broker whose request fails is one. */
-  async wait(shows: (brokerId: number) => Promise<boolean>): Promise<number[]> {
-    const pending = new Set(this.#pool.brokers.map(({ id }) => id))
+  async wait(shows: Shows): Promise<number[]> {
+    const pending = new Set(this.#client.pool.brokers.map(({ id }) => id))
     const deadline = Promise.withResolvers<unknown>()
     let isOver = false
     const poll = async (brokerId: number): Promise<void> => {
