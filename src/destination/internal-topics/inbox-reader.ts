@@ -4,6 +4,7 @@
  */
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
+import { NotLinkCoordinator } from '../../link/ports/index.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../../protocol/batches/records-of.ts'
 import { CommittedReader, type CommittedReaderOptions } from './committed-reader.ts'
@@ -69,10 +70,14 @@ export class InboxReader {
     if (!proposal || this.#inFlight >= (this.#options.inFlightMax ?? IN_FLIGHT_MAX)) return
     this.#inFlight++
     listener(proposal)
-      .catch(error =>
-        this.#logger.warn('a proposal was not written', { sender: proposal.sender, error: messageOf(error) }),
-      )
+      .catch(error => this.#logFailure(proposal, error))
       .finally(() => this.#inFlight--)
+  }
+
+  /** A resent copy conflicts with the first one, and a change of coordinator ends every write. The sender handles both. */
+  #logFailure({ sender }: InboxProposal, error: unknown): void {
+    const level = error instanceof NotLinkCoordinator ? 'debug' : 'warn'
+    this.#logger[level]('a proposal was not written', { sender, error: messageOf(error) })
   }
 
   /** Logs once, because a sender with the wrong key keeps resending. */

@@ -47,6 +47,8 @@ export interface PartitionOwner {
   onTransientError(error: TransientTopicError): Promise<'continue' | 'stop'>
   /** The source responded to a fetch of this partition. */
   onResponse(partition: number): void
+  /** An append has failed for a reason that may pass, and will be repeated. */
+  onHeld(partition: number, error: string): void
   /** Counted and kept in the history. Resolves when that is durable; rejects if it cannot be. */
   incident(kind: IncidentKind, message: string): Promise<void>
 }
@@ -74,6 +76,7 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly settings: () => MirrorSettings
   readonly clock: Clock
   readonly random: Random
+  /** Names the topic. */
   readonly logger: Logger
 }
 
@@ -103,7 +106,7 @@ export class MirrorPartition implements FetchSink {
     this.topicId = options.sourceTopicId === ZERO_UUID ? undefined : options.sourceTopicId
     this.#backoff = new Backoff({ initialMs: 100, maxMs: 10_000, random: options.random })
     const report = (kind: IncidentKind, message: string) => {
-      options.logger.warn(message, { topic: options.copies.sourceTopic, partition: options.metrics.partition })
+      options.logger.warn(message, { partition: options.metrics.partition })
       return this.#reported(kind, message)
     }
     this.#gaps = new GapGuard({ ...options, report })
@@ -410,12 +413,11 @@ export class MirrorPartition implements FetchSink {
 
   /** Backs off after an error that may pass, such as one of the disk, the state log or the leadership. */
   #held(error: unknown): SinkDecision {
-    const { metrics, logger } = this.#options
+    const { metrics, owner } = this.#options
     const limitMs = error instanceof DeferredAppend ? error.retryWithinMs : Number.POSITIVE_INFINITY
     const retryAfterMs = Math.min(this.#backoff.nextMs(), limitMs)
     metrics.transientError = `waiting to append: ${messageOf(error)}`
-    const { partition } = metrics
-    logger.warn('a mirror partition cannot append', { partition, error: messageOf(error), retryAfterMs })
+    owner.onHeld(metrics.partition, messageOf(error))
     return { retryAfterMs }
   }
 }

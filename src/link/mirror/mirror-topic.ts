@@ -3,9 +3,10 @@
 import { Backoff } from '../../core/backoff.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
+import type { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
-import { Suspensions } from '../../core/suspensions.ts'
+import type { Suspensions } from '../../core/suspensions.ts'
 import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
 import type { DesiredState } from '../state/desired-state.ts'
@@ -35,6 +36,9 @@ export interface MirrorTopicOptions {
   readonly changes: MirrorChanges
   readonly incidents: IncidentCounts
   readonly audits: AuditQueue
+  /** For appends that wait. All partitions of a node do while it has no lease. */
+  readonly heldAppends: LimitedWarning
+  readonly suspensions: Suspensions
   readonly settings: () => MirrorSettings
   /** How long a partition may make no progress before the watchdog checks its source. */
   readonly stallMs: number
@@ -122,7 +126,7 @@ export class MirrorTopic {
         commitBlocker: () => replication.commitBlocker(this.topicId, partition),
       }
       const bindingLimit = () => this.#options.source.fetcher.bindingLimit?.(sourceTopic, partition)
-      const metrics = new PartitionMetrics(partition, brokers, bindingLimit, new Suspensions(this.#options.clock))
+      const metrics = new PartitionMetrics(partition, brokers, bindingLimit, this.#options.suspensions)
       const pipeline = this.#pipeline(metrics, startOffsets[partition] ?? 0)
       this.#metrics.push(metrics)
       this.#partitions.push({ pipeline, watch: this.#watch(metrics, pipeline) })
@@ -204,7 +208,7 @@ export class MirrorTopic {
       settings,
       clock,
       random,
-      logger,
+      logger: logger.child({ topic: record.mirrorTopic }),
     })
   }
 
@@ -227,6 +231,9 @@ export class MirrorTopic {
         return 'stop'
       },
       onResponse: partition => this.#transientErrors.onResponse(partition),
+      onHeld: (partition, error) => {
+        if (!signal.aborted) this.#options.heldAppends.log({ topic: this.id.mirrorTopic, partition, error })
+      },
       incident: (kind, message) => this.#incident(kind, message),
     }
   }

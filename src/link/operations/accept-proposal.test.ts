@@ -39,12 +39,10 @@ function coordinator(mirror: MirrorRecord = active) {
   })
   apply([linkStateRecord(sampleLink()), mirrorStateRecord(mirror)])
   let refusal: unknown
-  const logger = {
-    ...silentLogger,
-    warn: (_message: string, fields?: Record<string, unknown>) => {
-      refusal = fields?.['refusal']
-    },
+  const logAt = (level: string) => (_message: string, fields?: Record<string, unknown>) => {
+    refusal = `${level}: ${fields?.['refusal']}`
   }
+  const logger = { ...silentLogger, debug: logAt('debug'), warn: logAt('warn') }
   const changes = new MirrorChanges({ desired, journal, clock: new ManualClock() })
   const context = { desired, journal, changes, logger } as unknown as OperationContext
   const propose = async (record: StateRecord, how: { leads?: number; isCurrent?: boolean } = {}) => {
@@ -75,7 +73,7 @@ test('epochs of a partition are written for who leads it', async () => {
   equal(await propose(epochs(1)), 'written')
   deepEqual(desired.ledEpochs(active.topicId, 1, active.sourceClusterId), [7])
   match(await propose(epochs(0)), /does not lead partition 0/)
-  match(await propose(epochs(1), { isCurrent: false }), /outdated link state/)
+  match(await propose(epochs(1), { isCurrent: false }), /^debug: .*outdated link state/)
 })
 
 // Who came to lead a partition after all leaders had said that they stopped would have appended behind the stop point.
@@ -89,7 +87,7 @@ test('a leader may tell of failures, troubles and incidents, and of nothing else
   const failed: MirrorRecord = { ...active, state: 'FAILED', failedFrom: 'ACTIVE', failures }
   const { propose, desired } = coordinator()
   match(await propose(mirrorStateRecord(failed), { leads: 5 }), /leads no partition/)
-  match(await propose(mirrorStateRecord(failed), { isCurrent: false }), /outdated link state/)
+  match(await propose(mirrorStateRecord(failed), { isCurrent: false }), /^debug: .*outdated link state/)
   match(await propose(mirrorStateRecord({ ...active, state: 'STOPPED' })), /from ACTIVE to STOPPED is not allowed/)
   match(await propose(mirrorStateRecord({ ...active, stopping })), /may only report events/)
   match(await propose(mirrorStateRecord({ ...active, startOffsets: [0] })), /may only report events/)

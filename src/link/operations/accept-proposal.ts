@@ -6,11 +6,15 @@ import { decodeStateRecord } from '../state/records/record-codec.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'journal' | 'changes' | 'logger'>
 
+const OUTDATED = 'it is based on outdated link state'
+
 /** Writes the records that the sender may write. It drops the others, and the sender then decides again. */
 export async function acceptProposal(context: Context, proposal: StateProposal): Promise<void> {
   for (const record of proposal.records) {
     const refusal = await accept(context, proposal, record)
-    if (refusal !== undefined) context.logger.warn('rejected a proposal', { sender: proposal.sender, refusal })
+    if (refusal === undefined) continue
+    // A sender repeats its proposal until it has replayed it, so outdated copies are normal.
+    context.logger[refusal === OUTDATED ? 'debug' : 'warn']('rejected a proposal', { sender: proposal.sender, refusal })
   }
 }
 
@@ -32,5 +36,4 @@ async function accept(context: Context, proposal: StateProposal, record: StateRe
   return refusal
 }
 
-const staleness = ({ isCurrent }: StateProposal): string | undefined =>
-  isCurrent() ? undefined : 'it is based on outdated link state'
+const staleness = ({ isCurrent }: StateProposal): string | undefined => (isCurrent() ? undefined : OUTDATED)

@@ -1,6 +1,8 @@
 /** Runs one link on this node: its source connection, probe, tasks and mirrors. The reconciler drives it. */
 
+import { LimitedWarning } from '../../core/limited-warning.ts'
 import { SerialQueue } from '../../core/serial-queue.ts'
+import { Suspensions } from '../../core/suspensions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { TaskName } from '../api/task-rows.ts'
 import { connectionSettings, tunnelSettings } from '../config/connection-settings.ts'
@@ -37,6 +39,8 @@ export class LinkRuntime {
   readonly #onChange: () => void
   readonly #queue = new SerialQueue()
   readonly #audits = new AuditQueue()
+  readonly #heldAppends: LimitedWarning
+  readonly #suspensions: Suspensions
   readonly #mirrors = new Map<string, MirrorTopic>()
   #link: LinkRecord
   #configs: LinkConfigs
@@ -68,6 +72,8 @@ export class LinkRuntime {
     this.linkId = link.linkId
     this.#parts = { ...parts, logger: parts.logger.child({ link: link.name }) }
     this.#onChange = onChange
+    this.#heldAppends = new LimitedWarning('a mirror partition cannot append', this.#parts)
+    this.#suspensions = new Suspensions(parts.clock)
     this.activity = new SourceActivity(parts.clock)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
@@ -317,6 +323,8 @@ export class LinkRuntime {
       source,
       stallMs,
       audits: this.#audits,
+      heldAppends: this.#heldAppends,
+      suspensions: this.#suspensions,
       settings: () => this.#mirrorSettings,
     })
     this.#mirrors.set(record.mirrorTopic, mirror)

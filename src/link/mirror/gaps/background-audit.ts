@@ -72,10 +72,9 @@ export class BackgroundAudit {
     void this.#run(audit, signal)
       .catch(error => {
         this.#hasFailed = true
-        const { sourceTopic: topic, partition } = copies
+        const { partition } = copies
         if (!signal.aborted)
           logger.warn('the check for lost tombstones failed and will be repeated', {
-            topic,
             partition,
             error: messageOf(error),
           })
