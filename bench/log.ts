@@ -13,6 +13,7 @@ import { PartitionLog } from '../src/log/partition-log.ts'
 import { nextBatchPosition } from '../src/protocol/batches/batch-iteration.ts'
 import { recordCountAt, stampBaseOffset } from '../src/protocol/batches/batch-layout.ts'
 import { buildBatch } from '../src/protocol/batches/build-batch.ts'
+import { median } from './mirror/report.ts'
 
 const { values: given } = parseArgs({
   options: {
@@ -144,8 +145,4 @@ function batchOf(recordsPerBatch: number): Buffer {
   return buildBatch({
     records: Array.from({ length: recordsPerBatch }, (_, offsetDelta) => ({ ...record, offsetDelta })),
   })
-}
-
-function median(results: readonly number[]): number {
-  return results.toSorted((a, b) => a - b)[Math.floor(results.length / 2)] ?? Number.NaN
 }

@@ -69,5 +69,6 @@ const textOf = (latencies: Latencies | undefined): string =>
 /** The middle one of the sorted figures. */
 export function median(results: readonly number[]): number {
   const sorted = results.toSorted((a, b) => a - b)
-  return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN
+  const center = (sorted.length - 1) / 2
+  return ((sorted[Math.floor(center)] ?? Number.NaN) + (sorted[Math.ceil(center)] ?? Number.NaN)) / 2
 }

@@ -1,4 +1,5 @@
 /** Decides whether a series of samples has levelled off. */
+import { median } from '../../../bench/mirror/report.ts'
 
 /** A series may rise by this share of its middle value, plus this amount in its own unit. */
 export interface Tolerance {
@@ -23,10 +24,4 @@ export function levelOff(series: readonly number[], { share, amount }: Tolerance
   const limit = middle * (1 + share) + amount
   if (size < WINDOW_SAMPLES_MIN) return { middle, late, limit, outcome: 'TOO FEW SAMPLES' }
   return { middle, late, limit, outcome: late <= limit ? 'level' : 'GROWS' }
-}
-
-function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b)
-  const center = (sorted.length - 1) / 2
-  return ((sorted[Math.floor(center)] ?? Number.NaN) + (sorted[Math.ceil(center)] ?? Number.NaN)) / 2
 }
