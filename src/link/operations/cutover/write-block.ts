@@ -32,13 +32,12 @@ export function planBlock(
   acls: readonly AclBinding[] | undefined,
   { allowsEveryone, earlier }: { readonly allowsEveryone: boolean; readonly earlier: Topics },
 ): Topics {
-  const present = new Set(acls?.map(aclText))
+  const isPresent = presenceIn(acls ?? [])
   const inherited = new Map(earlier.map(block => [block.sourceTopic, block]))
   return mirrors.map(({ mirrorTopic, sourceTopic }) => ({
     mirrorTopic,
     sourceTopic,
-    createsDeny:
-      acls !== undefined && (inherited.get(sourceTopic)?.createsDeny || !present.has(aclText(denyWrites(sourceTopic)))),
+    createsDeny: acls !== undefined && (inherited.get(sourceTopic)?.createsDeny || !isPresent(denyWrites(sourceTopic))),
     createsAllow:
       acls !== undefined &&
       (inherited.get(sourceTopic)?.createsAllow || (allowsEveryone && !hasAcl(acls, sourceTopic))),
@@ -66,11 +65,8 @@ export const checkBlock = (link: Source, topics: Topics): Promise<string | undef
 export async function checkedBlocks({ source, signal }: Source, topics: Topics): Promise<SourceBlock[]> {
   if (!topics[0]) return []
   const byBroker = await source.admin.aclsByBroker(denyWrites(topics[0].sourceTopic).principal, signal)
-  const enforced = [...byBroker.values()].map(acls => new Set(acls.map(aclText)))
-  return topics.map(topic => {
-    const deny = aclText(denyWrites(topic.sourceTopic))
-    return { ...topic, isMissing: enforced.some(present => !present.has(deny)) }
-  })
+  const enforced = [...byBroker.values()].map(presenceIn)
+  return topics.map(topic => ({ ...topic, isMissing: enforced.some(has => !has(denyWrites(topic.sourceTopic))) }))
 }
 
 /**
@@ -180,8 +176,8 @@ async function propagation(
 ): Promise<string | undefined> {
   if (!acls[0]) return undefined
   for (const [broker, enforced] of await source.admin.aclsByBroker(acls[0].principal, signal)) {
-    const present = new Set(enforced.map(aclText))
-    const pending = acls.find(acl => present.has(aclText(acl)) !== (wanted === 'present'))
+    const isPresent = presenceIn(enforced)
+    const pending = acls.find(acl => isPresent(acl) !== (wanted === 'present'))
     if (pending)
       return (
         `source broker ${broker} ${wanted === 'present' ? 'lacks' : 'still has'} the ACL on ` +
