@@ -1,6 +1,7 @@
 /**
  * A file of fixed-size entries that only grows or is cut: what the offset, time and transaction indexes are made of.
  */
+import { keptCopy } from '../core/kept-copy.ts'
 import type { FileSystem, LogFile } from './file-system.ts'
 import type { Evictable, IndexCache } from './index-cache.ts'
 
@@ -100,7 +101,7 @@ export class EntryFile implements Evictable {
   append(): { buffer: Buffer; at: number } {
     const at = this.#tailBytes
     if (at + this.#place.entryBytes > this.#tail.length) {
-      const larger = Buffer.allocUnsafe(Math.max(this.#tail.length * 2, this.#place.entryBytes * 8))
+      const larger = Buffer.allocUnsafeSlow(Math.max(this.#tail.length * 2, this.#place.entryBytes * 8))
       this.#tail.copy(larger, 0, 0, at)
       this.#tail = larger
     }
@@ -118,7 +119,7 @@ export class EntryFile implements Evictable {
     if (this.#saved === 0) return EMPTY
     const bytes = this.#saved * this.#place.entryBytes
     if (this.#head === undefined || this.#head.length < bytes) {
-      const loaded = Buffer.allocUnsafe(bytes)
+      const loaded = Buffer.allocUnsafeSlow(bytes)
       const read = await this.#file.read(loaded, 0)
       if (read < bytes) throw new Error(`${this.path} has ${read} bytes, not ${bytes}`)
       this.#head = loaded
@@ -174,11 +175,11 @@ export class EntryFile implements Evictable {
     await this.#file.write([entries], this.#saved * entryBytes)
     this.#torn = false
     if (this.#head !== undefined && this.#head.length === this.#saved * entryBytes) {
-      this.#head = Buffer.concat([this.#head, entries])
+      this.#head = keptCopy(this.#head, entries)
       this.#place.cache.use(this, this.#head.length)
     }
     // Entries may have been appended meanwhile.
-    this.#tail = Buffer.from(this.#tail.subarray(bytes, this.#tailBytes))
+    this.#tail = bytes === this.#tailBytes ? EMPTY : keptCopy(this.#tail.subarray(bytes, this.#tailBytes))
     this.#tailBytes -= bytes
     this.#saved += bytes / entryBytes
   }

@@ -137,8 +137,11 @@ export class LogReader {
   #remember(offset: number, place: Place): void {
     this.#places.delete(offset)
     this.#places.set(offset, place)
-    const oldest = this.#places.keys().next()
-    if (this.#places.size > PLACES_MAX && !oldest.done) this.#places.delete(oldest.value)
+    // A place below the log start offset would keep a deleted segment in memory.
+    for (const oldest of this.#places.keys()) {
+      if (this.#places.size <= PLACES_MAX && oldest > this.#contents.logStartOffset) break
+      this.#places.delete(oldest)
+    }
   }
 
   /** At most `maxBytes`, but a whole first batch if that is asked for. */

@@ -151,6 +151,8 @@ export abstract class Replica {
 
   /** Releases waiting requests, and fails later ones with `reason`. The owner closes the log. */
   async leave(reason: PartitionUnavailable): Promise<void> {
+    // Until its stack is formatted, an error keeps its callers in memory, and with them a whole metadata image.
+    void reason.stack
     this.#gone ??= reason
     this.#waiters.close()
     this.changed()

@@ -1,5 +1,6 @@
 /** Members of consumer groups between their form here and that of their records; group-change.ts calls it. */
 
+import { keptCopy } from '../../core/kept-copy.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ConsumerGroupMemberMetadataValue } from '../../protocol/coordinator-records/group-05-consumer-group-member-metadata.ts'
 import type { ConsumerGroupCurrentMemberAssignmentValue } from '../../protocol/coordinator-records/group-08-consumer-group-current-member-assignment.ts'
@@ -51,7 +52,7 @@ const classicOf = (classic: ConsumerGroupMemberMetadataValue['classicMemberMetad
     ? null
     : {
         sessionTimeoutMs: classic.sessionTimeoutMs,
-        protocols: classic.supportedProtocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
+        protocols: classic.supportedProtocols.map(({ name, metadata }) => ({ name, metadata: keptCopy(metadata) })),
       }
 
 export const progressToRecord = (

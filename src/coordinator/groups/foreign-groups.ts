@@ -2,6 +2,7 @@
  * Groups of a protocol that this node does not run (streams groups), as far as their records
  * tell: their ids are taken, their records stay as they are. GroupShard asks it.
  */
+import { keptCopy } from '../../core/kept-copy.ts'
 import { Reader } from '../../protocol/schema/reader.ts'
 import type { StateRecord } from '../runtime/state-partitions.ts'
 
@@ -42,7 +43,7 @@ export class ForeignGroups {
     const group = this.#groups.get(id) ?? { type: row.type, exists: false, memberKeys: new Set(), keys: new Map() }
     this.#groups.set(id, group)
     const text = key.toString('latin1')
-    if (value) group.keys.set(text, Buffer.from(key))
+    if (value) group.keys.set(text, keptCopy(key))
     else group.keys.delete(text)
     if (recordType === row.group) group.exists = value !== null
     if (recordType === row.member) {

@@ -2,6 +2,7 @@
  * Records of classic groups and offsets in `__consumer_offsets`, in the versions that Kafka 4.3 writes; GroupShard
  * reads them, operations write them.
  */
+import { keptCopy } from '../../core/kept-copy.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
 import {
@@ -125,8 +126,8 @@ function readMember(group: GroupMetadataValueType, member: GroupMetadataValueTyp
     // Before version 1 there was one timeout for both.
     rebalanceTimeoutMs: rebalanceTimeout === -1 ? sessionTimeout : rebalanceTimeout,
     protocolType: group.protocolType,
-    protocols: [{ name: group.protocol ?? '', metadata: Buffer.from(member.subscription) }],
+    protocols: [{ name: group.protocol ?? '', metadata: keptCopy(member.subscription) }],
   })
-  read.assignment = Buffer.from(member.assignment)
+  read.assignment = keptCopy(member.assignment)
   return read
 }

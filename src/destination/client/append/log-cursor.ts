@@ -87,7 +87,7 @@ export class LogCursor {
   readonly #options: LogCursorOptions
   readonly #late: LateRequests
   #tenureId: number | undefined
-  #writing: Promise<unknown> | undefined
+  #writing: Promise<void> | undefined
   #position: Position = { kind: 'unknown' }
   /** The log end at the last known position, or -1. */
   #end = -1
@@ -435,7 +435,8 @@ export class LogCursor {
   }
 
   #tracked<T>(writes: Promise<T>): Promise<T> {
-    this.#writing = writes.catch(() => {})
+    // The results would keep the batches in memory.
+    this.#writing = Promise.allSettled([writes]).then(() => {})
     return writes
   }
 

@@ -5,7 +5,9 @@
  * Ignoring a foreign record is not enough, because compaction would delete the true value of its key. So the next batch
  * writes that value again. Compaction keeps only the last signature, which makes a change of the secret key free.
  */
+
 import { createHash } from 'node:crypto'
+import { keptCopy } from '../../../core/kept-copy.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
 import { decodeSigned, encodeSigned, type StateSignature } from './assignment.ts'
@@ -140,8 +142,7 @@ export class SignedState {
 
   #hold(record: StateRecord, offset: number): void {
     const id = idOf(record)
-    // A view would keep the whole response in memory.
-    const copy = { key: Buffer.from(record.key), value: record.value && Buffer.from(record.value) }
+    const copy = { key: keptCopy(record.key), value: record.value && keptCopy(record.value) }
     this.#unsigned.delete(id)
     this.#unsigned.set(id, { record: copy, offset })
     if (NODE_IDS.includes(id) && !this.#options.isMember()) this.#isInDoubt = true
@@ -165,7 +166,7 @@ export class SignedState {
     const records = batch.filter(record => idOf(record) !== SIGNATURE_ID)
     if (records.length > 0) this.#apply(records, offset)
     for (const record of records)
-      if (record.value) this.#values.set(idOf(record), Buffer.from(record.value))
+      if (record.value) this.#values.set(idOf(record), keptCopy(record.value))
       else this.#values.delete(idOf(record))
     this.#acceptedOffset = Math.max(this.#acceptedOffset, offset)
   }

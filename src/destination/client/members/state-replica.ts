@@ -1,6 +1,8 @@
 /** This node's copy of the state topic. It keeps the store's records, and passes the others to the link engine. */
+
 import { LATEST } from '../../../client/partition-requests.ts'
 import { Batcher } from '../../../core/batcher.ts'
+import { keptCopy } from '../../../core/kept-copy.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { CommittedReader } from '../../internal-topics/committed-reader.ts'
 import { WriteOffsets } from '../../internal-topics/write-offsets.ts'
@@ -146,8 +148,7 @@ export class StateReplica {
       if (!isStoreRecord(record)) continue
       const key = storeKeyOf(record)
       if (record.value === null) this.stored.delete(key)
-      // A view would keep the whole response in memory.
-      else this.stored.set(key, Buffer.from(record.value))
+      else this.stored.set(key, keptCopy(record.value))
     }
     if (ofEngine.length < records.length) this.storeChanges.notify()
     this.onReplayed?.(records, offset)

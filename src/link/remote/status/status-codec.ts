@@ -2,6 +2,7 @@
  * Encodes and decodes status records. A value is a version (int16) and a flexible body. Add information as tagged
  * fields or new record kinds, which older readers skip. Raise the version only if older readers must stop reading.
  */
+import { keptCopy } from '../../../core/kept-copy.ts'
 import { array, bool, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { StateRecord } from '../../ports/index.ts'
@@ -107,8 +108,8 @@ const reversalTable = message({
 })
 
 const published = (key: StateKey, body: Buffer): StateRecord => ({
-  key: encodeStateKey(key),
-  value: versioned(version, body),
+  key: keptCopy(encodeStateKey(key)),
+  value: keptCopy(versioned(version, body)),
 })
 
 export const clusterStatusRecord = (cluster: ClusterStatus): StateRecord =>

@@ -2,9 +2,11 @@
  * Keeps `__lockstep_status` equal to the link state: after each change, at startup and periodically. It is
  * level-triggered: each round compares the topic with the wanted records, so it repairs any missed change.
  */
+
 import { Backoff } from '../../../core/backoff.ts'
 import type { Clock, Timer } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { keptCopy } from '../../../core/kept-copy.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Random } from '../../../core/random.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
@@ -192,7 +194,7 @@ export class StatusPublisher {
       if (change.kind === 'garbage') continue
       const text = stateKeyText(change.key)
       if (value === null) this.#published.delete(text)
-      else this.#published.set(text, { key: encodeStateKey(change.key), value })
+      else this.#published.set(text, { key: keptCopy(encodeStateKey(change.key)), value: keptCopy(value) })
       if (change.kind === 'mirror') this.#recall(change.record)
     }
   }
