@@ -125,6 +125,23 @@ for (const [name, { mirrored, left, logStart, isBrief, expected, incident }] of 
     equal(fixture.engine.describeMirror('west', 'orders').status, 'ACTIVE')
   })
 
+for (const [what, mirrored, left, before, after] of [
+  ['marker', data(0, 'a=1', by(7)), [data(1, 'b=1'), data(3, 'c=1')], '0:a=1', '0:a=1 1:b=1 2:abort(7) 3:c=1'],
+  ['tombstone', data(0, 'a=1'), [data(2, 'b=1')], '0:a=1', '0:a=1 1:a= 2:b=1'],
+] as const)
+  test(`a lost ${what} is not repaired until its incident is durable [repair: standalone, joined, client]`, async t => {
+    const { fixture, resume, contents, incidents } = await paused(t, [mirrored])
+    await resume(left)
+    fixture.cluster.areAppendsInDoubt = true
+    await fixture.mirrorAll()
+    deepEqual([contents(), incidents()], [before, ''])
+    fixture.cluster.areAppendsInDoubt = false
+    await fixture.clock.advance(10_000)
+    await fixture.mirrorAll()
+    equal(contents(), after)
+    match(incidents(), /producer 7|Deleted keys: 1/)
+  })
+
 const beforeCleaning = [data(0, 'a=1'), data(1, 'b=1', by(7))]
 const afterCleaning = [data(4, 'c=1', by(7)), marker(5, 'commit', 7)]
 const uncleaned = [...beforeCleaning, marker(2, 'abort', 7), data(3, 'a='), ...afterCleaning]

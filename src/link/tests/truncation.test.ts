@@ -205,17 +205,20 @@ test('everything may be cut, and a source that ends below the log start fails th
   await fixture.engine.stop()
 })
 
-test('while the source cannot be asked nothing is cut and nothing appended [quota: standalone, joined]', async () => {
+test('while the source cannot be asked nothing is cut and nothing appended', async () => {
   const { fixture, source, log } = await mirroring()
   source.append(batchAt(0, 10), batchAt(10, 10))
   await fixture.mirrorAll()
   source.truncateTo(10)
   source.append(batchAt(10, 30, { epoch: 1 }))
-  fixture.source.requestFailure = { failure: 'timeout', message: 'no answer' }
-  await fixture.mirrorAll()
-  await fixture.clock.advance(1000)
-  await fixture.mirrorAll()
-  equal(log.logEndOffset, 20)
+  // A read under a quota fails as retriable.
+  for (const failure of ['timeout', 'retriable'] as const) {
+    fixture.source.requestFailure = { failure, message: 'no response' }
+    await fixture.mirrorAll()
+    await fixture.clock.advance(1000)
+    await fixture.mirrorAll()
+    equal(log.logEndOffset, 20)
+  }
   fixture.source.requestFailure = undefined
   await fixture.clock.advance(10_000)
   await fixture.mirrorAll()

@@ -125,7 +125,7 @@ test('what was asked for by number and is not there at both ends is told as not 
   await fixture.engine.stop()
 })
 
-test('a source that is away is waited for, and given up after the time of the link [quota: standalone, joined, client]', async () => {
+test('a source that is away is waited for, and given up after the time of the link', async () => {
   const fixture = await mirroring('orders')
   fixture.source.requestFailure = { failure: 'tcp', message: 'refused' }
   const { id } = fixture.engine.verifications.begin('west', requested(['orders']))
@@ -137,9 +137,12 @@ test('a source that is away is waited for, and given up after the time of the li
   await fixture.clock.advance(10_000)
   await fixture.settle()
   equal(fixture.engine.verifications.describe('west', id).outcome, 'EQUAL')
-  fixture.source.requestFailure = { failure: 'tcp', message: 'refused' }
-  const view = await verify(fixture, requested(['orders']))
-  deepEqual([view.outcome, view.topics[0]?.errorMessage], ['INCOMPLETE', 'refused'])
+  // A read under a quota fails as retriable.
+  for (const failure of ['tcp', 'retriable'] as const) {
+    fixture.source.requestFailure = { failure, message: 'refused' }
+    const view = await verify(fixture, requested(['orders']))
+    deepEqual([view.outcome, view.topics[0]?.errorMessage], ['INCOMPLETE', 'refused'])
+  }
   await fixture.engine.stop()
 })
 
