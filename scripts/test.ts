@@ -3,14 +3,14 @@
  * closing summary.
  */
 import { globSync, readFileSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { delimiter, resolve } from 'node:path'
 import { run } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
 import { parseArgs } from 'node:util'
 import { missingForSuites } from '../test/support/requirements.ts'
 import { changedFiles, suitesOfChange } from '../test/support/runner/changed-suites.ts'
 import { cellsNamedIn, promisedCells } from '../test/support/runner/guarantees.ts'
-import { codeVersion, openLongRun } from '../test/support/runner/long-run.ts'
+import { codeVersion, newSeed, openLongRun } from '../test/support/runner/long-run.ts'
 import { runStageProcess, SUMMARY, SUMMARY_LABEL } from '../test/support/runner/stage-process.ts'
 import {
   allSuites,
@@ -75,9 +75,16 @@ if (values.record !== undefined) {
   process.exit(0)
 }
 
-const ofChange = isCi || values.changed ? orRefuse(() => suitesOfChange(changedFiles(values.since))) : undefined
+const NO_BASE =
+  'the changed files are unknown, because the earlier commit is missing. Fetch it, or name one with --since'
+const changed = isCi || values.changed ? orRefuse(() => changedFiles(values.since)) : undefined
+if (values.changed && !changed) refuse(NO_BASE)
+const ofChange = changed && suitesOfChange(changed)
+if (values.resume && !values.long) refuse('--resume continues a long run: use `npm run test:long -- --resume`')
+if (values.long && !plannedSuites().some(isChosenSuite)) refuse(`no suite matches ${positionals.join(' or ')}`)
+// A run of some suites must not replace the progress of a whole one.
 const longRun =
-  values.long && !values.list
+  values.long && (values.resume || (!values.list && positionals.length === 0))
     ? orRefuse(() =>
         openLongRun(resolve('.cache/long-run.json'), {
           code: codeVersion(),
@@ -97,15 +104,25 @@ if (values.list) {
 // The process of each suite would otherwise strip the types of the same files again.
 process.env['NODE_COMPILE_CACHE'] ??= resolve('.cache/compiled')
 
+// `.ci/run` installs Helm there.
+process.env['PATH'] += delimiter + resolve('.cache/helm/bin')
+if (values.long) {
+  // A skipped test would count as passed.
+  process.env['LOCKSTEP_REQUIRE_ALL'] = '1'
+  process.env['LOCKSTEP_SEED'] = longRun?.seed ?? process.env['LOCKSTEP_SEED'] ?? newSeed()
+}
+
 const startedMs = performance.now()
 const totals = { tests: 0, suites: 0, passed: 0, failed: 0, cancelled: 0, skipped: 0, todo: 0 }
 const provenCells = new Set<string>()
 const reporter = new spec()
 reporter.pipe(process.stdout)
 
-if (longRun) {
-  process.env['LOCKSTEP_SEED'] = longRun.seed
-  diagnostic(`LOCKSTEP_SEED=${longRun.seed}, and ${longRun.passed.length} suites have passed before`)
+if (values.long) {
+  diagnostic(
+    `LOCKSTEP_SEED=${process.env['LOCKSTEP_SEED']}, and ${longRun?.passed.length ?? 0} suites have passed before`,
+  )
+  for (const missing of missingForSuites()) diagnostic(`these will fail, and .ci/run installs their tools: ${missing}`)
 }
 for (const line of changeLines()) diagnostic(line)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
@@ -128,8 +145,8 @@ if (isCi && values.only === undefined && process.env['LOCKSTEP_REQUIRE_ALL'] !==
     totals.failed++
     diagnostic(`no test with the tag [${cell}] has passed, although docs/guarantees.md promises that`)
   }
-if (!isQuick) for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
-else if (values.only === undefined)
+if (!isQuick && !values.long) for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
+if (isQuick && values.only === undefined)
   diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about 35 minutes')
 for (const [label, key] of Object.entries(SUMMARY)) diagnostic(`${label} ${totals[key]}`)
 diagnostic(`duration_ms ${Math.round(performance.now() - startedMs)}`)
@@ -144,12 +161,16 @@ process.stdout.write('', () =>
 function plannedSuites(): PlannedSuite[] {
   if (isQuick) return fullForms(QUICK_SET)
   if (values.short) return shortForms
-  if (isCi) return [...EVERY_COMMIT.map(shortFormOf), ...(ofChange?.chosen ?? [])]
+  if (isCi) {
+    const chosen = ofChange?.chosen ?? []
+    return [...EVERY_COMMIT.filter(name => chosen.every(suite => suite.name !== name)).map(shortFormOf), ...chosen]
+  }
   return ofChange ? [...ofChange.chosen, ...ofChange.postponed] : fullForms(allSuites())
 }
 
 function changeLines(): string[] {
-  if (!isCi || !ofChange) return []
+  if (!isCi) return []
+  if (!ofChange) return [NO_BASE]
   const names = (some: readonly PlannedSuite[]): string => some.map(labelOf).join(', ') || 'none'
   return [
     `suites whose folders have changed: ${names(ofChange.chosen)}`,
@@ -221,7 +242,7 @@ async function runSuite(suite: PlannedSuite): Promise<void> {
 }
 
 function report(event: TestEvent): void {
-  if (event.type === 'test:pass' && !event.data.skip)
+  if (event.type === 'test:pass' && !event.data.skip && !event.data.todo)
     for (const cell of cellsNamedIn(event.data.name)) provenCells.add(cell)
   if (event.type === 'test:summary') {
     // Each process gives its own summary too; the one of the whole run names no file.

@@ -5,7 +5,7 @@
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { cellsNamedIn, guaranteeIds, guaranteesPage, promisedCells } from '../support/runner/guarantees.ts'
-import { EVERY_COMMIT, fileOf, SHORT_FORMS } from '../support/runner/suite-plan.ts'
+import { allSuites, EVERY_COMMIT, fileOf, SHORT_FORMS } from '../support/runner/suite-plan.ts'
 import { reachedFrom, readSourceTree, type SourceFile } from '../support/source-tree.ts'
 
 /** Only these modes share suites. A tag for client mode is written out. */
@@ -21,22 +21,34 @@ const cellsOf = (text: string): string[] => cellsNamedIn(text, SHARED_MODES)
 const taggedNames = ({ text }: SourceFile): string[] =>
   text
     .split('\n')
-    .filter(line => cellsOf(line).length > 0)
+    .filter(line => cellsOf(line).length > 0 && !/\.(skip|todo)\(/.test(line))
     .map(line => line.replace(/^.*?['"`]/, ''))
 
-function namesOfSuite(suite: string): string[] {
+function cellsOfSuite(suite: string): string[] {
   const { tests, without } = SHORT_FORMS[suite] ?? {}
   const reached = reachedFrom(tree, fileOf(suite))
   const names = tree.filter(({ path }) => reached.has(path)).flatMap(taggedNames)
-  return names.filter(name => (tests?.test(name) ?? true) && !without?.test(name))
+  const mode = suite.includes('joined') ? 'joined' : 'standalone'
+  return names
+    .filter(name => (tests?.test(name) ?? true) && !without?.test(name))
+    .flatMap(name => cellsNamedIn(name, [mode]))
 }
 
 test('every promised cell has a tagged test that runs on every commit', () => {
   const ofUnitTests = tree.filter(({ path }) => path.endsWith('.test.ts')).flatMap(taggedNames)
-  const tagged = new Set([...ofUnitTests, ...EVERY_COMMIT.flatMap(namesOfSuite)].flatMap(cellsOf))
+  const tagged = new Set([...ofUnitTests.flatMap(cellsOf), ...EVERY_COMMIT.flatMap(cellsOfSuite)])
   ok(promisedCells().length > 0)
   deepStrictEqual(
     promisedCells().filter(cell => !tagged.has(cell)),
+    [],
+  )
+})
+
+test('every simulator runs on every commit', () => {
+  const simulators = allSuites().filter(name => name.startsWith('simulation/'))
+  ok(simulators.length > 0)
+  deepStrictEqual(
+    simulators.filter(name => !EVERY_COMMIT.includes(name)),
     [],
   )
 })

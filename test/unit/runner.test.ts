@@ -60,6 +60,27 @@ test('a change selects the suites of its folders, its own suite first, within th
   throws(() => changedFiles('no-such-commit'), /--since must name a commit/)
 })
 
+test('every source file is watched by a suite outside the fixed set', () => {
+  const others = allSuites().filter(name => !EVERY_COMMIT.includes(name))
+  const watched = [...new Set(others.flatMap(watchedPathsOf))]
+  deepStrictEqual(
+    globSync('src/**/*.ts').filter(file => !watched.some(path => file.startsWith(path))),
+    [],
+  )
+})
+
+test('a support file selects the suites that import it, unless a suite of every commit does', () => {
+  const namesFor = (file: string) => suitesOfChange([file]).chosen.map(labelOf)
+  deepStrictEqual(namesFor('test/support/security/kdc.ts'), ['sources/kerberos'])
+  deepStrictEqual(namesFor('test/support/admin-calls/AdminCalls.java'), ['conformance/admin-calls'])
+  deepStrictEqual(namesFor('test/support/eventually.ts'), [])
+})
+
+test('an edited suite runs in full', () => {
+  for (const name of ['failover/joined-failover', 'joined/joined-outages'])
+    deepStrictEqual(suitesOfChange([fileOf(name)]).chosen, [{ name }])
+})
+
 test('a long run resumes with its seed and its passed suites, and only on the same code', t => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-long-'))
   t.after(() => rmSync(folder, { recursive: true }))

@@ -3,9 +3,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
 import { eventually } from '../eventually.ts'
 import { Opened } from '../opened.ts'
+import { exitWithUsage, parsedOrUsage } from '../usage.ts'
 import { assertTrimmed, compareEverything } from './comparison.ts'
 import { levelOff } from './level-off.ts'
 import { Load, PARTITIONS_MIN } from './load.ts'
@@ -20,21 +20,16 @@ const USAGE = `usage: npm run endurance -- --mode joined|client [options]
 /** The load of a round lasts at least this long. */
 const LOAD_MS = 100_000
 
-const { values } = parseArgs({
-  options: {
-    mode: { type: 'string' },
-    minutes: { type: 'string', default: '120' },
-    partitions: { type: 'string', default: '1000' },
-    help: { type: 'boolean', default: false },
-  },
+const values = parsedOrUsage(USAGE, {
+  mode: { type: 'string' },
+  minutes: { type: 'string', default: '120' },
+  partitions: { type: 'string', default: '1000' },
 })
 const { mode } = values
 const [minutes, partitions] = [Number(values.minutes), Number(values.partitions)]
-const isSized = minutes > 0 && Number.isSafeInteger(partitions) && partitions >= PARTITIONS_MIN
-if (values.help || (mode !== 'joined' && mode !== 'client') || !isSized) {
-  console.log(USAGE)
-  process.exit(values.help ? 0 : 2)
-}
+if (mode !== 'joined' && mode !== 'client') exitWithUsage(USAGE, '--mode must be joined or client')
+if (!(minutes > 0 && Number.isSafeInteger(partitions) && partitions >= PARTITIONS_MIN))
+  exitWithUsage(USAGE, '--minutes or --partitions is not a valid number')
 
 const opened = new Opened()
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => opened.close().finally(() => process.exit(1)))

@@ -1,9 +1,9 @@
 /** Runs a simulator over many seeds: as a test, with new seeds for each commit, and as a command. */
 import { createHash } from 'node:crypto'
 import { after, test } from 'node:test'
-import { parseArgs } from 'node:util'
 import { messageOf } from '../../../src/core/errors.ts'
 import { git } from '../runner/changed-suites.ts'
+import { exitWithUsage, parsedOrUsage } from '../usage.ts'
 import { simulatorInWorker } from './in-worker.ts'
 import type { Simulator } from './simulator.ts'
 
@@ -64,23 +64,34 @@ export function testHistories(name: string, script: string, { count, kept = [], 
   })
 }
 
-/** `--seeds N --from S --stop F` runs N seeds from S on, until F have failed. `--first` means `--stop 1`. */
-export async function runCommand(simulator: Simulator): Promise<void> {
-  const { values } = parseArgs({
-    options: {
-      seeds: { type: 'string', default: '100' },
-      from: { type: 'string', default: '1' },
-      stop: { type: 'string', default: '20' },
-      first: { type: 'boolean', default: false },
-    },
+/** Exits with the usage text unless the arguments name at least one history. */
+function commandOptions({ script }: Simulator): { from: number; count: number; stop: number } {
+  const usage = `usage: npm run ${script} -- [options]
+  --from S   the first seed (default 1)
+  --seeds N  the number of histories (default 100)
+  --stop F   end after F failures (default 20); --first means --stop 1`
+  const values = parsedOrUsage(usage, {
+    seeds: { type: 'string', default: '100' },
+    from: { type: 'string', default: '1' },
+    stop: { type: 'string', default: '20' },
+    first: { type: 'boolean', default: false },
   })
-  const seeds = seedsFrom(Number(values.from), Number(values.seeds))
+  const integer = (name: 'from' | 'seeds' | 'stop', min: number): number =>
+    /^\d{1,15}$/.test(values[name]) && Number(values[name]) >= min
+      ? Number(values[name])
+      : exitWithUsage(usage, `--${name} must be an integer of at least ${min}, not "${values[name]}"`)
+  return { from: integer('from', 0), count: integer('seeds', 1), stop: values.first ? 1 : integer('stop', 1) }
+}
+
+export async function runCommand(simulator: Simulator): Promise<void> {
+  const { from, count, stop } = commandOptions(simulator)
+  const seeds = seedsFrom(from, count)
   let failed = 0
   const totals: Record<string, number> = {}
   await runSeeds(simulator, seeds, totals, text => {
     console.error(text)
-    if (++failed >= (values.first ? 1 : Number(values.stop))) process.exit(1)
+    if (++failed >= stop) process.exit(1)
   })
-  console.log(`${seeds.length - failed} of ${seeds.length} seeds from ${values.from} held: ${JSON.stringify(totals)}`)
+  console.log(`${seeds.length - failed} of ${seeds.length} seeds from ${from} held: ${JSON.stringify(totals)}`)
   process.exitCode = failed === 0 ? 0 : 1
 }
