@@ -1,0 +1,75 @@
+/** What a node keeps for long must not hold on to something larger that it no longer needs. */
+import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { produce } from '../../src/broker/fakes/requests.ts'
+import { TestNode } from '../../src/broker/fakes/test-node.ts'
+import { randomUuid } from '../../src/core/uuid.ts'
+import { MembersBench } from '../../src/destination/client/members/fakes/members-bench.ts'
+import { clusterStatusRecord } from '../../src/link/remote/status/status-codec.ts'
+import { Segment } from '../../src/log/segment.ts'
+import { ErrorCode } from '../../src/protocol/errors.ts'
+import { PartitionUnavailable } from '../../src/replica/partition-unavailable.ts'
+
+setFlagsFromString('--expose-gc')
+const collectGarbage = runInNewContext('gc')
+
+/** A WeakRef keeps its target until the end of the turn in which it was created or read. */
+async function isCollected(reference: WeakRef<object>): Promise<boolean> {
+  await turn()
+  collectGarbage()
+  return reference.deref() === undefined
+}
+
+const ownsItsMemory = (bytes: Buffer | null | undefined) => bytes?.buffer.byteLength === (bytes?.length ?? -1)
+
+test("stored values and status records are not parts of Node's buffer pool", async t => {
+  const bench = await MembersBench.start(t)
+  const { store } = await bench.join(1)
+  await bench.settled(store.put('key', Buffer.from('value')))
+  const { key, value } = clusterStatusRecord({ clusterId: randomUuid(), takesReverses: true })
+  deepStrictEqual([store.get('key'), key, value].map(ownsItsMemory), [true, true, true])
+})
+
+test('the positions of readers do not keep a deleted segment', async t => {
+  const node = await TestNode.start({})
+  const { find } = Segment.prototype
+  t.after(() => {
+    Segment.prototype.find = find
+    return node.close()
+  })
+  let first: WeakRef<Segment> | undefined
+  // A mock would keep its receiver.
+  Segment.prototype.find = function (this: Segment, ...args) {
+    first ??= new WeakRef(this)
+    return find.apply(this, args)
+  }
+  await node.createTopic('orders')
+  const { log } = node.partition('orders')
+  const read = (offset: number) => log.read({ offset, maxBytes: 1000, maxOffset: 3, minOneBatch: true })
+  await produce(node, {})
+  await read(0)
+  await log.extendTo(2)
+  await produce(node, {})
+  await log.raiseLogStartOffset(2)
+  await log.applyRetention(3, { nowMs: 0 })
+  await read(2)
+  ok(first && (await isCollected(first)))
+})
+
+test('a replica that has left does not keep the caller that removed it', async t => {
+  const node = await TestNode.start({})
+  t.after(() => node.close())
+  await node.createTopic('orders')
+  const partition = node.partition('orders')
+  class Caller {
+    reason() {
+      return new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'reassigned')
+    }
+  }
+  const caller = new WeakRef(new Caller())
+  await partition.leave(caller.deref()?.reason() as PartitionUnavailable)
+  strictEqual(await isCollected(caller), true)
+})
