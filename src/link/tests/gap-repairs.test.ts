@@ -26,12 +26,17 @@ const cases: Readonly<Record<string, Case>> = {
     expected: '0:a=1 1:abort(7) 2:b=1 3:commit(7)',
     incident: /outcome is unknown.*producer 7 at offsets 0 to 0/,
   },
-  'a marker that follows a single deleted offset belongs to the open transaction': {
+  'a COMMIT marker that follows a single deleted offset may end an empty transaction': {
     mirrored: [data(0, 'a=1', by(7))],
     left: [marker(2, 'commit', 7)],
     logStart: 2,
-    expected: '0:a=1 2:commit(7)',
-    incident: /^[^\n]*cannot be checked[^\n]*$/,
+    expected: '0:a=1 1:abort(7) 2:commit(7)',
+    incident: /outcome is unknown.*producer 7 at offsets 0 to 0/,
+  },
+  'a marker that follows no free offset belongs to the open transaction': {
+    mirrored: [data(0, 'a=1', by(7))],
+    left: [data(1, '_ a=2'), marker(3, 'commit', 7)],
+    expected: '0:a=1 2:a=2 3:commit(7)',
   },
   'a marker that compaction removed is replaced, however short the pause': {
     mirrored: [data(0, 'a=1', by(7))],

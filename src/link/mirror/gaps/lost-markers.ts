@@ -25,8 +25,6 @@ interface Continuation {
   readonly first: BatchHeader
   /** Offsets below `first` that can have held a marker. */
   readonly room: number
-  /** Offsets below `first` that can have held anything. */
-  readonly missing: number
   marker?: { readonly type: 'abort' | 'commit'; readonly offset: number }
 }
 
@@ -114,11 +112,7 @@ async function findContinuations(
     const { header } = batch
     free.pass(header)
     if (!waiting.has(header.producerId)) continue
-    const found: Continuation = continuations.get(header.producerId) ?? {
-      first: header,
-      room: free.forMarkers,
-      missing: free.all,
-    }
+    const found: Continuation = continuations.get(header.producerId) ?? { first: header, room: free.forMarkers }
     const type = markerOf(batch)
     if (isControl(header) && type === undefined) continue
     continuations.set(header.producerId, found)
@@ -135,10 +129,9 @@ function isCertainlyLost({ producerEpoch }: OpenTransaction, next: Continuation 
   return !next || next.first.producerEpoch > producerEpoch + (isControl(next.first) ? 1 : 0)
 }
 
+/** Even a COMMIT marker right after one free offset may end a later transaction, which has no record in this partition. */
 function isInDoubt({ firstOffset }: OpenTransaction, next: Continuation | undefined, scan: LogScan): boolean {
   if (!next || !isControl(next.first)) return true
   // Aborting records that compaction has removed hides nothing that the source shows.
-  if (next.marker?.type === 'abort' && firstOffset >= scan.sourceStart) return false
-  // The marker of a later transaction would follow the lost marker and at least one record.
-  return next.missing >= 2
+  return next.marker?.type !== 'abort' || firstOffset < scan.sourceStart
 }
