@@ -42,6 +42,19 @@ test('a broker that lags does not remove a new fence from the cache', async t =>
   deepEqual(await destination.fence?.restore(topicId), [])
 })
 
+test('a change without effect does not hide that a broker lags behind an earlier one', async t => {
+  const { destination, topicId, lagging, outwait } = await start(t, DescribeAclsApi.key)
+  await outwait(destination.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']])))
+  lagging.add(2)
+  await outwait(destination.createAcls([grant]))
+  const fenced = destination.acls()
+  await outwait(destination.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']])))
+  for (let poll = 0; poll < 10; poll++) {
+    await destination.poll()
+    deepEqual(destination.acls(), fenced)
+  }
+})
+
 test('a poll fails until a broker shows the change, or it counts as undone', async t => {
   const { clock, destination, topicId, lagging, outwait } = await start(t, DescribeConfigsApi.key)
   const shown = () => destination.topicConfig(topicId, 'segment.ms')?.overridden

@@ -20,7 +20,7 @@ export class Propagation {
   readonly #client: KafkaClient
   readonly #clock: Clock
   readonly #pause: () => Promise<void>
-  /** The last change, unless every broker has confirmed it. A broker that shows it has the earlier ones too. */
+  /** The last change that a broker has not confirmed. A broker that shows it has the earlier ones too. */
   #unconfirmed: { readonly shows: Shows; readonly untilMs: number } | undefined
 
   constructor(client: KafkaClient, clock: Clock) {
@@ -32,8 +32,20 @@ export class Propagation {
   /** As `wait`, for a change of this node that `read` must reflect. */
   async confirm(shows: Shows): Promise<number[]> {
     const behind = await this.wait(shows)
-    this.#unconfirmed = behind.length > 0 ? { shows, untilMs: this.#clock.monotonicMs() + LAG_MS_MAX } : undefined
+    if (behind.length > 0) this.#unconfirmed = { shows, untilMs: this.#clock.monotonicMs() + LAG_MS_MAX }
+    else await this.#recheck()
     return behind
+  }
+
+  /**
+   * A broker that lags also confirms a change that had no effect. The earlier change is therefore kept, unless every
+   * broker shows it, or none does because the later change has undone it.
+   */
+  async #recheck(): Promise<void> {
+    const earlier = this.#unconfirmed
+    if (!earlier || this.#clock.monotonicMs() >= earlier.untilMs) return
+    const shown = await this.responses(earlier.shows)
+    if (this.#unconfirmed === earlier && (shown.every(Boolean) || !shown.some(Boolean))) this.#unconfirmed = undefined
   }
 
   /** Sends a request to a broker that has applied this node's changes. */
