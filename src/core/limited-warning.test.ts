@@ -9,7 +9,7 @@ test('five lines pass in ten seconds, and the next line counts the others', asyn
   const clock = new ManualClock()
   const lines: unknown[] = []
   const logger = { ...silentLogger, warn: (_: string, fields?: unknown) => lines.push(fields) }
-  const warning = new LimitedWarning('waiting', { logger, clock })
+  const warning = new LimitedWarning('waiting', { lines: 5, windowMs: 10_000 }, { logger, clock })
   for (let partition = 0; partition < 1000; partition++) warning.log({ partition })
   await clock.advance(9999)
   warning.log({ partition: 1000 })

@@ -1,6 +1,7 @@
 /** Decides what becomes of a client's batch for a mirror whose link forwards. The Produce handler calls it. */
 import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { ForwardingRoute, OpenRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
 import type { ClientContext } from '../../network/request-handler.ts'
@@ -69,14 +70,13 @@ const LATE_MIRROR_MS = 30_000
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024
 /** Marks a forwarded batch. Clients send -1 or 0, the CRC does not cover the field, and the leader overwrites it. */
 const FORWARDED_LEADER_EPOCH = -2
-const WARNING_INTERVAL_MS = 10_000
 /** The `max.message.bytes` of a write fence. */
 const FENCE_BYTES = 78
 
 export class ForwardedProduce {
   readonly #port: ProduceForwarding
   readonly #clock: Clock
-  readonly #logger: Logger
+  readonly #refusals: LimitedWarning
   readonly #clients: ForwardingClients
   readonly #failedBatches: FailedBatches
   readonly #leaderChanges: LeaderChanges
@@ -85,12 +85,15 @@ export class ForwardedProduce {
   /** Each idempotent producer's latest batch in flight, by its key. */
   readonly #latest = new Map<string, { header: BatchHeader; outcome: Promise<AppendOutcome> }>()
   readonly #lateMirrors = new WeakMap<Partition, { endOffset: number; sinceMs: number; untilMs: number }>()
-  #warnedMs = Number.NEGATIVE_INFINITY
 
   constructor(port: ProduceForwarding, clock: Clock, logger: Logger) {
     this.#port = port
     this.#clock = clock
-    this.#logger = logger
+    this.#refusals = new LimitedWarning(
+      'a batch cannot be forwarded',
+      { lines: 1, windowMs: 10_000 },
+      { logger, clock },
+    )
     this.#clients = new ForwardingClients(clock)
     this.#failedBatches = new FailedBatches(clock)
     this.#leaderChanges = new LeaderChanges(port, clock)
@@ -221,12 +224,8 @@ export class ForwardedProduce {
 
   /** librdkafka shows only the error code, so the log has the reason too. */
   #refuse({ client }: ForwardingCall, reason: string): AppendOutcome {
-    const nowMs = this.#clock.monotonicMs()
-    if (nowMs - this.#warnedMs >= WARNING_INTERVAL_MS) {
-      this.#warnedMs = nowMs
-      const principal = `${client.principal.type}:${client.principal.name}`
-      this.#logger.warn('a batch cannot be forwarded', { principal, remoteAddress: client.remoteAddress, reason })
-    }
+    const principal = `${client.principal.type}:${client.principal.name}`
+    this.#refusals.log({ principal, remoteAddress: client.remoteAddress, reason })
     return failedAppend(ErrorCode.POLICY_VIOLATION, reason)
   }
 

@@ -70,6 +70,7 @@ export class MirrorTopic {
   readonly #partitions: MirroredPartition[] = []
   readonly #metrics: PartitionMetrics[] = []
   readonly #transientErrors: TransientErrors
+  readonly #partitionLogger: Logger
   #stateEpoch: number
   #compaction: Compaction | undefined
 
@@ -79,6 +80,7 @@ export class MirrorTopic {
     this.id = { linkId, mirrorTopic, topicId }
     this.topicId = topicId
     this.#stateEpoch = stateEpoch
+    this.#partitionLogger = options.logger.child({ topic: mirrorTopic })
     const partitions = () => this.#partitions.length
     const retryTimeoutMs = () => options.settings().retryTimeoutMs
     this.#transientErrors = new TransientErrors(this.id, { ...options, partitions, retryTimeoutMs })
@@ -187,7 +189,7 @@ export class MirrorTopic {
   }
 
   #sink(metrics: PartitionMetrics, log: MirrorLog, signal: AbortSignal): MirrorPartition {
-    const { record, desired, destination, journal, settings, clock, random, logger } = this.#options
+    const { record, desired, destination, journal, settings, clock, random } = this.#options
     const { topicId, sourceClusterId, sourceTopicId } = record
     const { partition } = metrics
     const key = { topicId, partition, sourceClusterId }
@@ -208,7 +210,7 @@ export class MirrorTopic {
       settings,
       clock,
       random,
-      logger: logger.child({ topic: record.mirrorTopic }),
+      logger: this.#partitionLogger,
     })
   }
 

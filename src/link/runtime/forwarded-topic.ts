@@ -1,4 +1,5 @@
 /** Forwards the batches of one mirror on this node: its route, its batches in flight, and the source's refusals. */
+import { LimitedWarning } from '../../core/limited-warning.ts'
 import type { ForwardingRoute, ForwardResult } from '../../core/produce-forwarding.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { producerIdAt } from '../../protocol/batches/batch-layout.ts'
@@ -22,7 +23,6 @@ const DENIALS: ReadonlySet<number> = new Set([
   ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
 ])
 const DRAIN_MS = 10_000
-const WARNING_INTERVAL_MS = 60_000
 
 export class ForwardedTopic {
   readonly linkId: Uuid
@@ -33,13 +33,14 @@ export class ForwardedTopic {
   #releasedMs = Number.NEGATIVE_INFINITY
   /** Defined while the log receives only the source's batches. */
   #following: AbortController | undefined
-  #warnedMs = Number.NEGATIVE_INFINITY
+  readonly #refusals: LimitedWarning
   /** The partitions that report a refusal. A refusal concerns the topic, so any accepted batch ends them all. */
   readonly #refused = new Set<PartitionMetrics>()
 
   constructor(parts: ForwardedTopicParts, linkId: Uuid) {
     this.linkId = linkId
     this.#parts = parts
+    this.#refusals = new LimitedWarning('the source refuses forwarded records', { lines: 1, windowMs: 60_000 }, parts)
     // The topic's first request on this node may follow a hold that no request here has met.
     if (parts.desired.link(linkId)?.cutover?.state === 'ROLLED_BACK') this.#releasedMs = parts.clock.monotonicMs()
   }
@@ -133,8 +134,7 @@ export class ForwardedTopic {
   ): ForwardResult {
     const isDenied = DENIALS.has(result.errorCode)
     if (!isDenied && result.errorCode !== ErrorCode.POLICY_VIOLATION) return result
-    const { clock, logger } = this.#parts
-    const nowMs = clock.monotonicMs()
+    const nowMs = this.#parts.clock.monotonicMs()
     // A cutover or a reverse blocks writes at the source, and the producer must outlast that.
     if (this.#held || !this.#following || nowMs - this.#releasedMs < UNBLOCK_MS)
       return { kind: 'unsent', message: `${this.#subject(record)} is being switched over.` }
@@ -147,10 +147,7 @@ export class ForwardedTopic {
       metrics.refusal = { atMs: nowMs, message: cause.replace(/\.$/, '') }
       this.#refused.add(metrics)
     }
-    if (nowMs - this.#warnedMs >= WARNING_INTERVAL_MS) {
-      this.#warnedMs = nowMs
-      logger.warn('the source refuses forwarded records', { topic: record.mirrorTopic, reason: message })
-    }
+    this.#refusals.log({ topic: record.mirrorTopic, reason: message })
     return { ...result, errorCode: ErrorCode.POLICY_VIOLATION, message }
   }
 

@@ -72,7 +72,11 @@ export class LinkRuntime {
     this.linkId = link.linkId
     this.#parts = { ...parts, logger: parts.logger.child({ link: link.name }) }
     this.#onChange = onChange
-    this.#heldAppends = new LimitedWarning('a mirror partition cannot append', this.#parts)
+    this.#heldAppends = new LimitedWarning(
+      'a mirror partition cannot append',
+      { lines: 5, windowMs: 10_000 },
+      this.#parts,
+    )
     this.#suspensions = new Suspensions(parts.clock)
     this.activity = new SourceActivity(parts.clock)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
