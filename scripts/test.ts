@@ -82,13 +82,14 @@ if (values.changed && !changed) refuse(NO_BASE)
 const ofChange = changed && suitesOfChange(changed)
 if (values.resume && !values.long) refuse('--resume continues a long run: use `npm run test:long -- --resume`')
 if (values.long && !plannedSuites().some(isChosenSuite)) refuse(`no suite matches ${positionals.join(' or ')}`)
+const longSeed = process.env['LOCKSTEP_SEED'] ?? newSeed()
 // A run of some suites must not replace the progress of a whole one.
 const longRun =
   values.long && (values.resume || (!values.list && positionals.length === 0))
     ? orRefuse(() =>
         openLongRun(resolve('.cache/long-run.json'), {
           code: codeVersion(),
-          seed: process.env['LOCKSTEP_SEED'],
+          seed: longSeed,
           resumes: values.resume === true,
         }),
       )
@@ -109,7 +110,7 @@ process.env['PATH'] += delimiter + resolve('.cache/helm/bin')
 if (values.long) {
   // A skipped test would count as passed.
   process.env['LOCKSTEP_REQUIRE_ALL'] = '1'
-  process.env['LOCKSTEP_SEED'] = longRun?.seed ?? process.env['LOCKSTEP_SEED'] ?? newSeed()
+  process.env['LOCKSTEP_SEED'] = longRun?.seed ?? longSeed
 }
 
 const startedMs = performance.now()

@@ -13,7 +13,7 @@ import {
   watchedPathsOf,
 } from '../support/runner/changed-suites.ts'
 import { cellsNamedIn, promisedCells } from '../support/runner/guarantees.ts'
-import { openLongRun } from '../support/runner/long-run.ts'
+import { newSeed, openLongRun } from '../support/runner/long-run.ts'
 import { runStageProcess } from '../support/runner/stage-process.ts'
 import {
   allSuites,
@@ -85,7 +85,7 @@ test('a long run resumes with its seed and its passed suites, and only on the sa
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-long-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const open = (code: string, resumes: boolean) =>
-    openLongRun(join(folder, 'run.json'), { code, seed: undefined, resumes })
+    openLongRun(join(folder, 'run.json'), { code, seed: newSeed(), resumes })
   throws(() => open('a', true), /No long run has begun/)
   const first = open('a', false)
   first.onPassed('sync/schemas')

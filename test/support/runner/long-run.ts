@@ -20,11 +20,11 @@ export function codeVersion(): string {
 export const newSeed = (): string => String(randomInt(2 ** 30))
 
 /** Throws if there is nothing to resume. A suite that has passed on other code proves nothing about this one. */
-export function openLongRun(file: string, of: { code: string; seed: string | undefined; resumes: boolean }): LongRun {
+export function openLongRun(file: string, of: { code: string; seed: string; resumes: boolean }): LongRun {
   const { code, resumes } = of
   const earlier = resumes && existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
   if (resumes && earlier?.code !== code) throw new Error('No long run has begun on this code. Omit --resume.')
-  const { seed = of.seed ?? newSeed(), passed = [] }: { seed?: string; passed?: string[] } = earlier ?? {}
+  const { seed = of.seed, passed = [] }: { seed?: string; passed?: string[] } = earlier ?? {}
   const save = (): void => writeFileSync(file, JSON.stringify({ code, seed, passed }))
   mkdirSync(dirname(file), { recursive: true })
   save()
