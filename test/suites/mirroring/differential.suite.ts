@@ -66,6 +66,8 @@ test(`every difference has an incident in ${count} random histories from seed ${
     await fixture.cluster.node(1).kill()
     await fixture.cluster.node(1).start()
   }
+  for (const topic of hasFaults ? await wave.omitHangingSources() : [])
+    t.diagnostic(`${topic} is left out, because a transaction hangs at the source since the kill`)
   await wave.finish()
   const seen = [...wave.observations.values()]
   for (const kind of ['out_of_range', 'lost_marker', 'lost_tombstone'])

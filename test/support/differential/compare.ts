@@ -99,6 +99,10 @@ export const hasFailed = (seen: Observation): boolean => hasIncident(seen, 'trun
 
 export const keepsDeletedKeys = (seen: Observation): boolean => hasIncident(seen, 'lost_tombstone', 'no room')
 
+/** The source's last stable offset lies below every transaction that a producer has left open. */
+export const sourceHangs = ({ source, ledger }: Observation): boolean =>
+  source.committed.end < (firstOpenOffset(ledger) ?? source.uncommitted.end)
+
 export const isBehind = (seen: Observation): boolean => seen.run.history.ending === 'failover-behind' || hasFailed(seen)
 
 function* violations(seen: Observation): Generator<string> {

@@ -1,5 +1,6 @@
 /** Runs many histories side by side on one pair of clusters, a topic each, and compares both ends. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
+import { setTimeout as delay } from 'node:timers/promises'
 import { mapBounded } from '../../../src/core/bounded-work.ts'
 import { eventually } from '../eventually.ts'
 import type { MirrorFixture } from '../scenarios/mirror-fixture.ts'
@@ -14,12 +15,14 @@ import {
   type Observation,
   type PartitionView,
   type Rules,
+  sourceHangs,
 } from './compare.ts'
 import type { History } from './history.ts'
 import { withOffsetRules } from './offset-rules.ts'
 import { searchTimes, TopicRun } from './topic-run.ts'
 
 const parallel = 48
+const MARKER_WAIT_SECONDS = 20
 const eagerCleaning = { 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' }
 
 export interface WaveOptions extends Pick<MirrorFixture, 'node' | 'sides'> {
@@ -39,7 +42,7 @@ export class Wave {
   /** The first report of each topic that broke a rule. */
   readonly failures = new Map<string, string>()
   readonly #options: WaveOptions
-  readonly #runs: readonly TopicRun[]
+  #runs: readonly TopicRun[]
   /** For the mirrors that are failed over while paused, the number of source partitions when that pause began. */
   readonly #partitionsAtPause = new Map<string, number>()
 
@@ -102,6 +105,25 @@ export class Wave {
       ({ mirror_status: status, mirror_lags: [lag] }, run) =>
         status === 'PAUSED' || status === 'FAILED' || (lag?.log_end_offset ?? -1) >= endOf(run),
     )
+  }
+
+  /**
+   * Kafka's recovery after a kill can restore a producer snapshot that predates a transaction's marker. A promote
+   * rightly waits for that hanging transaction, and the source's committed records are no reference any more. Resolves
+   * to the topics left out.
+   */
+  async omitHangingSources(): Promise<string[]> {
+    let hanging = this.#runs
+    // A marker follows the response to its commit.
+    for (let attempt = 0; attempt < MARKER_WAIT_SECONDS && hanging.length > 0; attempt++) {
+      if (attempt > 0) await delay(1000)
+      hanging = [...new Set((await this.#observe(hanging, false)).filter(sourceHangs).map(({ run }) => run))]
+    }
+    const topics = hanging.map(({ history }) => history.topic)
+    // About one history in 250 is affected.
+    ok(topics.length <= 2 + this.#runs.length / 50, `too many source topics hang: ${topics.join(', ')}`)
+    this.#runs = this.#runs.filter(run => !hanging.includes(run))
+    return topics
   }
 
   /** Stops the mirrors, aborts the source's open transactions, and compares again. */
