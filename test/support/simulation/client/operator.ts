@@ -83,7 +83,8 @@ export class Operator {
         const mirror = mirrors[names.indexOf(mirrorTopicName)] as Mirror
         if (isStop && errorCode === null) mirror.accepted.add('stop')
         if (isStop) mirror.isStopRefused = errorCode !== null
-        if (action === 'resume') mirror.isResumeRefused = /differs from the source/.test(errorMessage ?? '')
+        if (action === 'resume')
+          mirror.isResumeRefused = /differs from the source|logs diverge/.test(errorMessage ?? '')
       }
       return rows.map(({ errorMessage }) => errorMessage ?? 'accepted').join('; ')
     })
