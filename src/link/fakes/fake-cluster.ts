@@ -45,6 +45,8 @@ export class FakeCluster {
   readonly refusedTopics = new Set<string>()
   /** The results of the next creations. */
   readonly creationFailures: CreateTopicFailure[] = []
+  /** Delays the next creation. */
+  beforeCreation: (() => Promise<void>) | undefined
   readonly triedAcls: string[] = []
   /** False for a destination that can neither truncate a log nor take over a topic. */
   canTruncate = true
@@ -301,6 +303,9 @@ export class FakeCluster {
   ): Promise<CreateTopicResult> {
     const { name, partitions, configs } = request
     this.requestedFactors.set(name, request.replicationFactor)
+    const { beforeCreation } = this
+    this.beforeCreation = undefined
+    if (beforeCreation) await beforeCreation()
     const reason = this.creationFailures.shift()
     if (reason) return { ok: false, reason, message: reason }
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }

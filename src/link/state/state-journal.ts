@@ -101,6 +101,11 @@ export class StateJournal {
     return leadership === undefined || leadership.term !== undefined
   }
 
+  /** If this differs from an earlier value, another node may have been the coordinator in between. */
+  get term(): number | undefined {
+    return this.#log.leadership?.term
+  }
+
   /** Resolves when nothing is being written. */
   async idle(): Promise<void> {
     while (this.#running) await this.#running

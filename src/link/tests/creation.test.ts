@@ -3,6 +3,7 @@ import { deepEqual, equal, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OperationalError } from '../../core/errors.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
 
 const created = { validateOnly: false, validateLink: true }
 const code = (expected: string) => (error: unknown) => (error as OperationalError).code === expected
@@ -149,4 +150,25 @@ test('a creation whose response is lost completes when the topic appears', async
   await fixture.settle()
   equal(fixture.engine.describeMirror('west', 'late').status, 'ACTIVE')
   await fixture.engine.stop()
+})
+
+test('a coordinator that returns does not abandon the topic that another one has created for its intent', async t => {
+  const fixture = new TwoNodes()
+  await fixture.start()
+  t.after(() => fixture.stop())
+  const { cluster, engines } = fixture
+  fixture.source.addTopic('orders', 1)
+  await engines[1].createLink(linkRequest('west'), created)
+  cluster.beforeCreation = async () => {
+    // Node 2 gets no response to its request, which has taken effect.
+    cluster.creationFailures.push('unknown')
+    fixture.changeCoordinator()
+    await fixture.settle()
+    cluster.addTopic('orders', 1)
+    fixture.changeCoordinator()
+    await fixture.settle()
+  }
+  await rejects(engines[1].createMirror('west', mirrorRequest('orders')), /the node keeps trying/)
+  await fixture.advance(10_000)
+  equal(engines[1].describeMirror('west', 'orders').status, 'ACTIVE')
 })

@@ -90,20 +90,22 @@ async function pinnedLink(context: CreationContext, name: string): Promise<LinkR
 
 /** Records the intent and completes the creation. The caller holds the topic name's queue, and the name is free. */
 export async function createPlanned(context: CreationContext, { creation, chain }: MirrorPlan): Promise<void> {
+  const { term } = context.journal
   await recordIntent(context, creation)
-  await finishMirrorCreation(context, creation, { mayBeOurs: false })
+  // Another coordinator continues the intent. Withdrawing it would leave that node's topic fenced and without a mirror.
+  await finishMirrorCreation(context, creation, () => context.journal.term !== term)
   const mirror = context.desired.mirror(creation.linkId, creation.mirrorTopic)
   if (mirror) context.chains.learn(mirror, chain)
 }
 
 /**
  * Continues a recorded creation. The caller holds the topic name's queue. If the creation can never succeed, this
- * withdraws the intent and throws. `mayBeOurs` is true if an earlier attempt may have created the topic.
+ * withdraws the intent and throws. `mayBeOurs` returns true if another attempt may have created the topic.
  */
 export async function finishMirrorCreation(
   context: CreationContext,
   creation: MirrorCreationRecord,
-  { mayBeOurs }: { mayBeOurs: boolean } = { mayBeOurs: true },
+  mayBeOurs: () => boolean = () => true,
 ): Promise<void> {
   await context.journal.certain()
   if (context.desired.creationOf(creation.mirrorTopic) === undefined) return
@@ -113,19 +115,19 @@ export async function finishMirrorCreation(
   if (present) {
     // The link's property may have changed since that attempt chose the fence.
     const fence = context.destination.fence?.forwarding ? 'changing' : 'standard'
-    if (mayBeOurs && (await isUntouched(context, present, creation)))
+    if (mayBeOurs() && (await isUntouched(context, present, creation)))
       return bind(context, present, { ...creation, fence })
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
   // An earlier attempt may have created the fence's ACLs.
-  const operatorAcls = mayBeOurs ? [] : operatorAclsOf(context, creation.mirrorTopic)
+  const operatorAcls = mayBeOurs() ? [] : operatorAclsOf(context, creation.mirrorTopic)
   const fence = fenceOf(context, creation)
   const topic = await createTopic(context, creation, { mayBeOurs, operatorAcls, fence })
   await bind(context, topic, {
     ...creation,
     operatorAcls,
-    fence: fence === 'forwarding' && mayBeOurs ? 'changing' : fence,
+    fence: fence === 'forwarding' && mayBeOurs() ? 'changing' : fence,
   })
 }
 
@@ -165,6 +167,8 @@ async function recordIntent(context: CreationContext, creation: MirrorCreationRe
     const link = context.desired.link(creation.linkId)
     if (!link || link.deletingSinceMs !== undefined)
       throw linkError('LINK_BEING_DELETED', { link: link?.name ?? creation.linkId })
+    // Another node may have been the coordinator during the planning.
+    requireMet(nameIsFree(creation.mirrorTopic, nameOwner(context, creation.mirrorTopic)))
     await context.journal.append([mirrorCreationStateRecord(creation)])
   })
 }
@@ -176,7 +180,7 @@ async function createTopic(
   {
     mayBeOurs,
     ...fencing
-  }: { mayBeOurs: boolean; operatorAcls: readonly FenceAcl[]; fence: 'standard' | 'forwarding' },
+  }: { mayBeOurs: () => boolean; operatorAcls: readonly FenceAcl[]; fence: 'standard' | 'forwarding' },
 ): Promise<DestinationTopic> {
   const { destination, admin } = context
   const topic = creation.mirrorTopic
@@ -187,7 +191,7 @@ async function createTopic(
       throw error
     })
   if (result.ok) return result.topic
-  if (result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs))
+  if (result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs()))
     throw linkError('TOPIC_CREATION_FAILED', { topic, reason: `${result.message} (the node keeps trying)` })
   await withdraw(context, creation)
   throw creationError(topic, result)
