@@ -137,6 +137,14 @@ function* differences(seen: Observation): Generator<string> {
 const mirroredEnd = (seen: Observation): number =>
   isBehind(seen) ? (seen.mirror.uncommitted.records.at(-1)?.offset ?? -1) + 1 : Number.POSITIVE_INFINITY
 
+/** A failover aborts a producer's last mirrored transaction, unless its marker was mirrored too. */
+function mayBeAbortedByFailover(seen: Observation, offset: number): boolean {
+  const { ledger } = seen.run
+  const { producer, transaction } = ledger.get(offset) ?? {}
+  const mirrored = [...ledger].filter(([other, one]) => one.producer === producer && other < mirroredEnd(seen))
+  return isBehind(seen) && producer !== undefined && mirrored.at(-1)?.[1].transaction === transaction
+}
+
 function* missingRecords(seen: Observation): Generator<string> {
   const { source, mirror, run } = seen
   for (const [offset, { key, value, timestamp, transaction }] of run.ledger) {
@@ -144,7 +152,9 @@ function* missingRecords(seen: Observation): Generator<string> {
     if (there && here && !isDeepStrictEqual(there, here)) yield `the records at ${offset} differ`
     if (here || offset >= mirroredEnd(seen) || hasExpired(seen, offset, timestamp)) continue
     const isAborted =
-      transaction.outcome === 'aborted' || (offset < sourceStart(seen) && namesOffset(seen, 'lost_marker', offset))
+      transaction.outcome === 'aborted' ||
+      (seen.isStopped && mayBeAbortedByFailover(seen, offset)) ||
+      (offset < sourceStart(seen) && namesOffset(seen, 'lost_marker', offset))
     const isCleanable =
       run.policy.includes('compact') && (isSuperseded(run.ledger, offset, key) || value === null || isAborted)
     const isDeleted =
