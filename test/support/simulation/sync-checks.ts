@@ -40,7 +40,8 @@ function* aclProblems(
   for (const acl of selected)
     if (!fixture.cluster.hasAcl(acl))
       yield `the ACL of ${acl.principal} is missing, which link ${name} should have created`
-  const owned = state.ownedAcls(linkId)
+  // Only write blocks have this principal, and CutoverWatch judges their copies.
+  const owned = state.ownedAcls(linkId).filter(acl => acl.principal !== 'User:*')
   // An ALLOW that the source has dropped stays for the clients of a stopped mirror.
   for (const acl of owned)
     if (
