@@ -194,7 +194,7 @@ export class MirrorPartition implements FetchSink {
         metrics.mirroredBatches += verified.batches
         metrics.traffic.mirrored(records, batches.receivedMs)
       }
-      await this.#followLogStart(batches.logStartOffset)
+      await this.#followLogStart(batches.logStartOffset, batches.highWatermark)
     } catch (error) {
       // The reported lag must keep growing while the mirror cannot append.
       metrics.lag.seen(batches)
@@ -277,11 +277,12 @@ export class MirrorPartition implements FetchSink {
   }
 
   /** Raises the log start offset as far as the log allows. The next fetch raises it further. */
-  async #followLogStart(sourceLogStart: number): Promise<void> {
+  async #followLogStart(sourceLogStart: number, sourceEnd: number): Promise<void> {
     const { log, settings } = this.#options
     const { logStartOffset, logEndOffset } = log.state()
     const target = Math.min(sourceLogStart, logEndOffset)
-    if (settings().followLogStart && target > logStartOffset) await log.raiseLogStart(target)
+    if (settings().followLogStart && target > logStartOffset)
+      await log.raiseLogStart(target, { isBehind: sourceEnd > logEndOffset })
   }
 
   async #outOfRange(
@@ -308,7 +309,7 @@ export class MirrorPartition implements FetchSink {
         closeTransactions: next => this.#gaps.closeDeleted({ earliest, next }),
       })
       this.#fetchFrom = earliest
-      await this.#followLogStart(earliest)
+      await this.#followLogStart(earliest, latest)
       if (!skipped) return 'continue'
       metrics.lostOffsets += skipped.lost
       logger.warn(skipped.message, { partition: metrics.partition })

@@ -70,8 +70,11 @@ export interface MirrorLog extends NodeLog {
     batches: Buffer,
     options: { expectedEndOffset: number; leaderEpoch?: number; nextOffset?: number | undefined },
   ): Promise<AppendResult>
-  /** Raises the log start offset, at most to the high watermark. A marker that searches need can hold it back. */
-  raiseLogStart(offset: number): Promise<MirrorLogState>
+  /**
+   * Raises the log start offset, at most to the high watermark. A marker that searches need can hold it back. With
+   * `isBehind`, the source has records above the log end, which may be older than any marker.
+   */
+  raiseLogStart(offset: number, options?: { isBehind: boolean }): Promise<MirrorLogState>
 }
 
 /**

@@ -67,12 +67,16 @@ async function cli(line: string): Promise<{ code: number; text: string }> {
   return { code, text: (out + err).replace(/\s+/g, ' ') }
 }
 
-/** Three aborted offsets before six days of records: the only markers are in the first segment. */
-async function writeMarkedHistory(topic: string): Promise<number[]> {
+async function createWithAbortedOffsets(topic: string): Promise<void> {
   await there.createTopic(topic)
   const old = { count: 2, timestamp: Date.now() - 6 * DAY_MS, timestampStep: 1 }
   await there.produce(topic, { generate: old, transaction: { id: topic, end: 'abort' } })
   await eventually(async () => strictEqual((await offsetsOf(there, topic))[1], 3))
+}
+
+/** Three aborted offsets before six days of records: the only markers are in the first segment. */
+async function writeMarkedHistory(topic: string): Promise<number[]> {
+  await createWithAbortedOffsets(topic)
   return await writeHistory(there, topic, { startsLate: false })
 }
 
@@ -184,6 +188,21 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       async () => deepStrictEqual(await offsetsOf(here, 'marked'), await offsetsOf(there, 'marked')),
       WAIT,
     )
+  })
+
+  test('searches work after retention has overtaken a mirror with markers, and older records follow', async () => {
+    await createWithAbortedOffsets('skipped')
+    await link.mirror('skipped')
+    await caughtUp('skipped')
+    await link.must('pause', ['skipped'])
+    await there.produce('skipped', { generate: { count: 10 } })
+    const times = await writeHistory(there, 'skipped', { startsLate: false })
+    await there.deleteRecords('skipped', { 0: 13 })
+    strictEqual((await cli('mirror resume skipped --link west --accept-fillers')).code, 0)
+    await eventually(async () => strictEqual((await offsetsOf(here, 'skipped'))[1], 23_013), WAIT)
+    deepStrictEqual(new Set(await searchHistory(here, 'skipped', times)), new Set([12]))
+    await caughtUp('skipped')
+    await assertHoldsExactly(here, 'skipped', await readCommitted(there, 'skipped'))
   })
 
   test('the health of a promoted topic names failing searches until its replica is replaced', async () => {

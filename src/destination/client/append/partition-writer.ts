@@ -117,9 +117,19 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       if (this.#cursor.end > 0) await this.#assertFillersAccepted()
       // The source's log start offset can move on during the fill.
       await this.#cursor.facts.save('acceptsFillers', true)
-      await this.#options.startFill.begin(this.#cursor, offset)
-      await this.#completeStart(offset, supervisor?.signal, await supervisor?.sourceTimestampAt(offset))
+      // Deleted markers stay in the active segment. A new one keeps them from ending searches for older records.
+      const fillersEnd = this.#needsLeadingMarker ? offset - 1 : offset
+      if (fillersEnd > this.#cursor.end) {
+        await this.#options.startFill.begin(this.#cursor, fillersEnd)
+        await this.#completeStart(fillersEnd, supervisor?.signal, await supervisor?.sourceTimestampAt(offset))
+      }
+      if (fillersEnd < offset) await this.#fillGap(offset, supervisor)
     })
+  }
+
+  get #needsLeadingMarker(): boolean {
+    const { facts, log, end } = this.#cursor
+    return end > 0 && facts.hasMarkers && this.#options.fillPolicy(log.topicId).gaps !== 'none'
   }
 
   async assertMaySkip(): Promise<void> {
@@ -142,13 +152,14 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     )
   }
 
-  raiseLogStart(offset: number): Promise<MirrorLogState> {
+  raiseLogStart(offset: number, { isBehind } = { isBehind: false }): Promise<MirrorLogState> {
     return this.#supervised(async supervisor => {
       await this.#prepare(supervisor)
       const { logStartOffset, logEndOffset } = this.state()
-      const target = Math.min(offset, logEndOffset)
+      const { hasMarkers } = this.#cursor.facts
+      const target = Math.min(offset, hasMarkers && isBehind ? logEndOffset - 1 : logEndOffset)
       if (target <= logStartOffset) return
-      const start = target < logEndOffset && this.#cursor.facts.hasMarkers ? await this.#searchable(target) : target
+      const start = target < logEndOffset && hasMarkers ? await this.#searchable(target) : target
       if (start > logStartOffset) await this.#deleteRecords(start)
     })
   }
