@@ -50,8 +50,8 @@ export interface NodeEngine {
   stopFetching(mirror: MirrorRef, position: number): Promise<readonly PartitionReport[]>
   /** Once this resolves, the node fetches nothing of the mirror until the hold ends. */
   holdFetching(mirror: MirrorRef, position: number, hold: FetchingHold): Promise<readonly PartitionReport[]>
-  /** Has no effect if that hold has ended. */
-  releaseFetching(mirror: MirrorRef, holdId: string): Promise<void>
+  /** Takes effect once the node has replayed the state up to `position`, and not at all if that hold has ended. */
+  releaseFetching(mirror: MirrorRef, holdId: string, position?: number): Promise<void>
   /** Resolves once the node has replayed the state up to `position`, and has no forwarded write in flight. */
   drainForwarding(mirror: MirrorRef, position: number): Promise<void>
   /** The reports of all partitions that the node mirrors. */

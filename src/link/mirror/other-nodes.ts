@@ -49,7 +49,7 @@ export class OtherNodes {
       for (const node of leaders)
         nodes
           ?.engine(node)
-          .releaseFetching(mirror, id)
+          .releaseFetching(mirror, id, position())
           .catch(() => {})
     }
     try {

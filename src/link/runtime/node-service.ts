@@ -76,7 +76,9 @@ export class NodeService implements NodeEngine {
     return this.#reportsOf(mirror)
   }
 
-  async releaseFetching({ topicId }: MirrorRef, holdId: string): Promise<void> {
+  async releaseFetching({ topicId }: MirrorRef, holdId: string, position = 0): Promise<void> {
+    // A node that has not replayed the decision would fetch on, and the promote could end inside a new transaction.
+    await this.#options.leadership?.reached(position)
     this.#release(topicId, holdId)
   }
 

@@ -115,6 +115,23 @@ test('a failover waits until the other node has heard of it, and records what th
   await nodes.stop()
 })
 
+test('a promote ends where it was checked, also on a node that replays its decision late', async () => {
+  const nodes = await mirroring()
+  nodes.source.afterListOffsets = () => {
+    if (nodes.calls.includes('2 hold')) nodes.behind.add(2)
+  }
+  await alter(nodes, 'promote')
+  await nodes.advance(1000)
+  ok(nodes.calls.includes('2 release'))
+  append(nodes, 3)
+  await nodes.mirrorAll()
+  nodes.catchUp(2)
+  await nodes.advance(1000)
+  const { status, stopPoints } = nodes.engines[1].describeMirror('west', 'orders')
+  deepEqual([status, stopPoints.map(({ stopOffset }) => stopOffset)], ['STOPPED', [3, 3]])
+  await nodes.stop()
+})
+
 test('a failover takes over the partitions of a node that it cannot reach', async () => {
   const nodes = await mirroring()
   nodes.silent.add(2)

@@ -13,7 +13,8 @@ export interface CallBodies {
     readonly answer: readonly PartitionReport[]
   }
   readonly 'release-fetching': {
-    readonly asked: { readonly mirror: MirrorRef; readonly holdId: string }
+    /** Releases before 0.4.0 send no position. */
+    readonly asked: { readonly mirror: MirrorRef; readonly holdId: string; readonly position?: number }
     readonly answer: null
   }
   readonly 'drain-forwarding': {

@@ -32,8 +32,8 @@ export class NodeCallService implements NodeCallHandler {
     this.#handlers = {
       'stop-fetching': ({ mirror, position }) => engine.stopFetching(mirror, position),
       'hold-fetching': ({ mirror, position, hold }) => engine.holdFetching(mirror, position, hold),
-      'release-fetching': async ({ mirror, holdId }) => {
-        await engine.releaseFetching(mirror, holdId)
+      'release-fetching': async ({ mirror, holdId, position }) => {
+        await engine.releaseFetching(mirror, holdId, position)
         return null
       },
       'drain-forwarding': async ({ mirror, position }) => {

@@ -138,14 +138,14 @@ test('every call arrives as it was made, and so does its answer', async t => {
   deepStrictEqual(await engine.stopFetching(mirror, 9), [report])
   const hold = { id: 'h', leaseMs: 5 }
   deepStrictEqual(await engine.holdFetching(mirror, 10, hold), [])
-  await engine.releaseFetching(mirror, 'h')
+  await engine.releaseFetching(mirror, 'h', 12)
   await engine.drainForwarding(mirror, 11)
   const request: LogRequest = { topicId: mirror.topicId, partition: 1, leaderEpoch: 3, operation: { kind: 'flush' } }
   deepStrictEqual(await calls.logs(1002, [request]), [{ kind: 'conflict', message: 'moved' }])
   deepStrictEqual(asked, [
     ['stop', mirror, 9],
     ['hold', mirror, 10, hold],
-    ['release', mirror, 'h'],
+    ['release', mirror, 'h', 12],
     ['drain', mirror, 11],
     ['logs', [request]],
   ])

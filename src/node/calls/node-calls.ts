@@ -75,8 +75,8 @@ export class NodeCalls implements ClusterNodes {
         this.#callBatched(nodeId, 'stop-fetching', { mirror, position }),
       holdFetching: (mirror: MirrorRef, position: number, hold: FetchingHold) =>
         this.#callBatched(nodeId, 'hold-fetching', { mirror, position, hold }),
-      releaseFetching: async (mirror: MirrorRef, holdId: string) => {
-        await this.#callBatched(nodeId, 'release-fetching', { mirror, holdId })
+      releaseFetching: async (mirror: MirrorRef, holdId: string, position = 0) => {
+        await this.#callBatched(nodeId, 'release-fetching', { mirror, holdId, position })
       },
       drainForwarding: async (mirror: MirrorRef, position: number) => {
         await this.#callBatched(nodeId, 'drain-forwarding', { mirror, position })
