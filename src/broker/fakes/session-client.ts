@@ -18,6 +18,7 @@ export interface SessionRequest {
   readonly epoch?: number
   readonly replicaId?: number
   readonly maxBytes?: number
+  readonly currentLeaderEpoch?: number
 }
 
 export class SessionClient {
@@ -33,7 +34,7 @@ export class SessionClient {
 
   /** Resolves to the error of the answer, or what it tells per topic: first offsets of batches, or an error. */
   async fetch(options: SessionRequest = {}): Promise<string | Record<string, string | number>> {
-    const version = options.version ?? 13
+    const { version = 13, currentLeaderEpoch = -1 } = options
     const named = (topic: string) => ({
       topic: version < 13 ? topic : '',
       topicId: version < 13 ? ZERO_UUID : this.#idOf(topic),
@@ -47,7 +48,7 @@ export class SessionClient {
       sessionEpoch: options.epoch ?? this.epoch,
       topics: Object.entries(options.want ?? {}).map(([topic, offset]) => ({
         ...named(topic),
-        partitions: [{ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: 1 << 20 }],
+        partitions: [{ partition: 0, currentLeaderEpoch, fetchOffset: BigInt(offset), partitionMaxBytes: 1 << 20 }],
       })),
       forgottenTopicsData: (options.forget ?? []).map(topic => ({ ...named(topic), partitions: [0] })),
     }

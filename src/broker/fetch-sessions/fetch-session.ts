@@ -57,7 +57,7 @@ export class FetchSession {
     if (wanted.size + forgotten.length > 0) this.idle?.end()
     for (const [key, one] of wanted) {
       const known = this.#partitions.get(key)
-      if (known) known.requested = one.requested
+      if (known) known.update(one.requested)
       else this.#partitions.set(key, new SessionPartition(one))
     }
     for (const one of forgotten) this.#partitions.delete(partitionKey(one))

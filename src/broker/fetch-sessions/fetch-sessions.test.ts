@@ -53,6 +53,15 @@ test('partitions with errors are told every time, and once more when the error i
   await node.close()
 })
 
+test('a client that changes the leader epoch receives the high watermark again', async () => {
+  const { node, client } = await startWith('a')
+  await produce(node, { topic: 'a' })
+  await client.fetch({ want: { a: 1 } })
+  deepStrictEqual(await client.fetch({ want: { a: 1 }, currentLeaderEpoch: 0 }), { a: 0 })
+  deepStrictEqual(await client.fetch({ want: { a: 1 }, currentLeaderEpoch: 0 }), {})
+  await node.close()
+})
+
 test('partitions are added and forgotten, and a session without partitions ends', async () => {
   const { node, client } = await startWith('a', 'b')
   await client.fetch({ want: { a: 0 } })

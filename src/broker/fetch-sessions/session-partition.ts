@@ -55,6 +55,15 @@ export class SessionPartition implements WantedPartition {
     this.requested = wanted.requested
   }
 
+  /**
+   * A Kafka follower discards a response that was in flight when it learned of a new leader epoch. Without the high
+   * watermark of that response, its consumers would not receive the last records until the next write.
+   */
+  update(requested: RequestedPartition): void {
+    if (requested.currentLeaderEpoch !== this.requested.currentLeaderEpoch) this.#highWatermark = -1n
+    this.requested = requested
+  }
+
   /** Remembers what a full answer told. */
   recordSent(response: PartitionResponse): void {
     this.#highWatermark = response.highWatermark
