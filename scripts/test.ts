@@ -6,7 +6,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { delimiter, resolve } from 'node:path'
 import { run } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
-import { parseArgs } from 'node:util'
+import { inspect, parseArgs } from 'node:util'
 import { missingForSuites } from '../test/support/requirements.ts'
 import { changedFiles, suitesOfChange } from '../test/support/runner/changed-suites.ts'
 import { cellsNamedIn, promisedCells } from '../test/support/runner/guarantees.ts'
@@ -234,6 +234,10 @@ async function runSuite(suite: PlannedSuite): Promise<void> {
     else held.push(event)
   }
   held.forEach(report)
+  // The reporter prints errors only after the last suite, which an interrupted run never reaches.
+  for (const event of held)
+    if (event.type === 'test:fail' && event.data.details.type !== 'suite')
+      diagnostic(`${event.data.name}: ${inspect(event.data.details.error.cause ?? event.data.details.error)}`)
   if (!hasMatch) {
     totals.failed++
     diagnostic(`${label} ran no test that matches ${tests}. Correct SHORT_FORMS in test/support/runner/suite-plan.ts.`)
