@@ -267,6 +267,8 @@ export class Mirror {
       assert(hasConsent || !partition.hasRecords, `${place} has a filler, which the operator has not accepted`)
       partition.lastFiller = offset
     } else if (expected === undefined && offset < source.lastStableOffset && !record) site.count('markers')
+    else if (!record && offset < source.start && offset === this.log(partition).logStartOffset)
+      site.count('markers after skipped offsets')
     else if (expected === undefined && record?.headers[0]?.key === FILLER_HEADER.key && site.plan.has('tombstones')) {
       assert(this.source.isCompacted && !record.value, `${place} has a filler that compaction does not remove`)
       partition.hasTombstones = true
