@@ -129,6 +129,7 @@ export class MirrorPartition implements FetchSink {
 
   async onEpochEnd(response: EpochEnd & { readonly requestedEpoch: number }): Promise<SinkDecision> {
     if (this.#stopped) return 'stop'
+    const knownEnd = this.#options.log.state().logEndOffset
     const foreign = await this.#foreignTail()
     if (foreign) return foreign
     const state = this.#options.log.state()
@@ -136,6 +137,8 @@ export class MirrorPartition implements FetchSink {
     const { ledger } = this.#options
     const divergence = divergenceOf(response, { ...state, ranges: ledger.ranges(state.logEndOffset) })
     if (!divergence) return 'continue'
+    // Another owner has mirrored on, maybe after the source responded. Those records would look like a truncation.
+    if (state.logEndOffset > knownEnd) return { retryAfterMs: this.#backoff.nextMs() }
     // With outdated ranges, a new leader epoch of the source looks like a truncation.
     try {
       await ledger.confirm()
