@@ -185,6 +185,24 @@ test('a cutover polls for new topics, and names those that stay behind', async (
   match(warnings.join(), /stay behind: app-late, app-taken, audit\./)
 })
 
+test('a topic does not stay behind while the link is creating its mirror', async () => {
+  const fixture = await mirroring(autoCreating)
+  // The first request only validates the topic, before the intent is recorded.
+  fixture.cluster.beforeCreation = async () => {
+    fixture.cluster.beforeCreation = () => new Promise(() => {})
+  }
+  fixture.source.addTopic('app-new', 1)
+  fixture.engine.runTask('west', 'AutoCreateMirror')
+  await run(fixture, 1)
+  deepEqual(
+    [fixture.engine.writeStatus('', 'app-new').kind, fixture.cluster.topicNamed('app-new')],
+    ['mirror', undefined],
+  )
+  const { ready, topics, of } = await report(fixture, { selection: { names: ['app-new'] } })
+  deepEqual([ready, topics], [true, ['app-new']])
+  match(of('topics'), /^INFO app-new: .*mirrors it first[^\n]*$/)
+})
+
 test('a promote by pattern polls for new topics, and a dry run and a failover only name them', async () => {
   for (const [action, validateOnly, topics, warning] of [
     ['promote', false, ['app-new', 'orders'], /stay behind: audit\./],

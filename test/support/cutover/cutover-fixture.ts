@@ -5,6 +5,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import type { Admin } from 'kafkajs'
 import type { ReadinessData } from '../../../src/rest/schemas/cutover.ts'
+import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import { retryingKafkaJs } from '../clients/kafkajs.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-port.ts'
@@ -108,6 +109,8 @@ export async function createLink(node: LockstepNode, source: CutoverSource): Pro
 
 export async function waitUntilReady({ rest }: LockstepNode, topics: number): Promise<void> {
   const check = async () => {
+    // The report also lists the mirrors that a cutover would create first.
+    equal(((await rest.call('GET', '/links/old')) as LinkData).topic_names.length, topics)
     const report = (await rest.call('POST', '/links/old/cutover:check', {})) as ReadinessData
     deepEqual(
       report.checks.filter(({ status }) => status === 'FAILED'),

@@ -122,7 +122,8 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   return {
     ready: !checks.some(({ status }) => preventsCutover(status, request)),
     checkedTimeMs: link.clock.nowMs(),
-    topics: [...link.coming, ...link.mirrors.map(({ mirrorTopic }) => mirrorTopic)],
+    // A creation may have ended since the poll.
+    topics: [...new Set([...link.coming, ...link.mirrors.map(({ mirrorTopic }) => mirrorTopic)])],
     checks,
   }
 }

@@ -67,7 +67,9 @@ export async function unmirroredTopics(
     .flatMap((topic): UnmirroredTopic | [] => {
       const { name: sourceTopic } = topic
       const judged = topicFacts(context, facts, { name: sourceTopic, atSource: { kind: 'found', topic }, origins })
-      const blockers = autoCreateConditions(judged).filter(isBlocker)
+      // The link's own creation holds the name, and is about to give the topic its mirror.
+      const isBeingCreated = context.desired.creationOf(judged.mirrorTopic)?.linkId === link.linkId
+      const blockers = autoCreateConditions(isBeingCreated ? { ...judged, owner: undefined } : judged).filter(isBlocker)
       // A mirror of this cluster's own topic has nothing to move.
       if (blockers.some(({ reason }) => reason === 'LOOP')) return []
       const filter = blockers.find(({ name }) => FILTER_CONDITIONS.has(name))
