@@ -124,6 +124,22 @@ export const dashboardSections: readonly DashboardSection[] = [
     title: 'Links',
     panels: [
       {
+        title: 'Recovery point age',
+        text: 'A failover keeps everything that the source acknowledged before the recovery point.',
+        kind: 'timeseries',
+        unit: 's',
+        queries: {
+          '{{link}}': `max by (link) (lockstep_recovery_point_age_seconds{${ofLinks}})`,
+          '{{link}} objective': `max by (link) (lockstep_recovery_point_objective_seconds{${ofLinks}})`,
+        },
+      },
+      {
+        title: 'Topics that hold the recovery point back',
+        text: 'Up to ten per link. Check their lag, and their open transactions.',
+        kind: 'table',
+        queries: { '{{link}} {{topic}}': `max by (link, topic) (lockstep_recovery_point_held_back{${ofMirrors}})` },
+      },
+      {
         title: 'Source request latency',
         text: '99th percentile, excluding requests that wait for data.',
         kind: 'timeseries',

@@ -8,7 +8,14 @@ import type { Random } from '../core/random.ts'
 import { SourceError } from '../core/source-error.ts'
 import { type Uuid, ZERO_UUID } from '../core/uuid.ts'
 import type { BrokerClient } from './broker-client.ts'
-import { EARLIEST, EARLIEST_LOCAL, type Fetched, LATEST, type TopicPartition } from './partition-requests.ts'
+import {
+  DEBUGGING_REPLICA,
+  EARLIEST,
+  EARLIEST_LOCAL,
+  type Fetched,
+  LATEST,
+  type TopicPartition,
+} from './partition-requests.ts'
 import { sharedDelay } from './shared-requests.ts'
 import { sourceErrorOf } from './source-error-of.ts'
 import { partitionOf } from './topic-directory.ts'
@@ -28,6 +35,8 @@ export interface SourcePartitionsOptions {
 export interface OffsetQuery {
   readonly spec: OffsetSpec
   readonly isolation: 'read_uncommitted' | 'read_committed'
+  /** With `latest`, returns the leader's log end offset instead of the high watermark. */
+  readonly includesUnreplicated?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -78,7 +87,8 @@ export class SourcePartitions {
     const { spec, isolation, signal } = options
     const timestamp = spec === 'earliest' ? EARLIEST : spec === 'latest' ? LATEST : spec.timestampMs
     const { client, requestTimeoutMs: timeoutMs } = this.#options
-    const lookup = { timestamp, isolationLevel: isolation === 'read_committed' ? 1 : 0, timeoutMs }
+    const replica = options.includesUnreplicated && { replicaId: DEBUGGING_REPLICA }
+    const lookup = { timestamp, isolationLevel: isolation === 'read_committed' ? 1 : 0, timeoutMs, ...replica }
     const list = (partition: number) =>
       this.#atLeader({ topic, partition, signal }, (leader, of) =>
         client.listOffset(leader, { ...of, ...lookup }, signal),

@@ -11,6 +11,14 @@ export const mirrorActionOptions = {
     field: 'accept_fillers',
     summary: 'continue although consumers can read fillers, which the source does not have (client mode)',
   },
+  useRecoveryPoint: {
+    field: 'use_recovery_point',
+    summary: 'rewind groups to the recovery point, however old it is',
+  },
+  useLatestOffsets: {
+    field: 'use_latest_offsets',
+    summary: 'keep the latest group offsets, even if output for them is not mirrored',
+  },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
 } as const
@@ -66,7 +74,7 @@ const rows = {
   failover: {
     label: 'Fail over',
     summary: 'make mirror topics writable now, without the records that are not mirrored yet',
-    options: ['together', 'keepRetention', 'acceptFillers'],
+    options: ['together', 'keepRetention', 'acceptFillers', 'useRecoveryPoint', 'useLatestOffsets'],
     reached: ['STOPPED'],
     losesData: true,
     movesClients: true,

@@ -359,8 +359,8 @@ export class Engine implements api.LinkEngine {
       this.events.emitChangesOf(change, () => this.#desired.apply(change))
       if (change.kind === 'unreadable' || change.kind === 'garbage')
         this.#context.logger.error('a state record cannot be read', { reason: change.reason })
-      // Epoch records are frequent, and need no reconciliation.
-      if (!['source-epochs', 'coordinator', 'reserved-ids'].includes(change.kind)) matters = true
+      // Epoch and recovery records are frequent, and need no reconciliation.
+      if (!['source-epochs', 'recovery', 'coordinator', 'reserved-ids'].includes(change.kind)) matters = true
     }
     if (matters) this.forwarding.recordsChanged()
     if (!matters || !this.#unsubscribe) return

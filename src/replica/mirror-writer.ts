@@ -18,6 +18,7 @@ export interface MirrorState {
   readonly logStartOffset: number
   readonly logEndOffset: number
   readonly highWatermark: number
+  readonly lastStableOffset: number
   readonly leaderEpoch: number
   /** No batch on disk, not even below the log start. */
   readonly isEmpty: boolean
@@ -49,10 +50,11 @@ export class MirrorWriter {
   }
 
   state(): MirrorState {
-    const { log, highWatermark, leaderEpoch } = this.#partition
+    const { log, highWatermark, lastStableOffset, leaderEpoch } = this.#partition
     const { logStartOffset, logEndOffset, sizeBytes } = log
     const { cleanedOffset } = log.cleaning
-    const state = { logStartOffset, logEndOffset, highWatermark, leaderEpoch, isEmpty: sizeBytes === 0, cleanedOffset }
+    const isEmpty = sizeBytes === 0
+    const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
     const { isr, effectiveMinIsr: required } = this.#partition
     if (isr.length >= required) return state
     const { followerEnds, assignment } = this.#partition

@@ -85,6 +85,14 @@ const perCutover =
       return found === null ? [] : [{ labels: { link }, value: found }]
     })
 
+const perRecoveryPoint =
+  (msOf: (point: NonNullable<LinkView['recoveryPoint']>) => number | null) =>
+  ({ links }: Facts): Sample[] =>
+    links.flatMap(({ name: link, recoveryPoint }) => {
+      const ms = recoveryPoint ? msOf(recoveryPoint) : null
+      return ms === null ? [] : [{ labels: { link }, value: ms / 1000 }]
+    })
+
 const perForwardingMirror =
   (value: (traffic: ProduceTraffic) => number | null) =>
   ({ mirrors }: Facts): Sample[] =>
@@ -390,6 +398,35 @@ export const linkMetricRows: readonly LinkMetric[] = [
         const ages = rows.filter(({ state }) => state === 'SYNCED' || state === 'STALE').flatMap(row => row.ageMs ?? [])
         return ages.length === 0 ? [] : [{ labels: { link }, value: ages.reduce((a, b) => Math.max(a, b)) / 1000 }]
       }),
+  },
+  {
+    name: 'lockstep_recovery_point_age_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help:
+      'Seconds since the last time before which the running mirrors of the link hold everything; ' +
+      'absent if the link has no recovery point',
+    labels: ['link'],
+    samples: perRecoveryPoint(({ ageMs }) => ageMs),
+  },
+  {
+    name: 'lockstep_recovery_point_objective_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'recovery.point.objective.ms of the link; absent if it is not set, or no mirror is running',
+    labels: ['link'],
+    samples: perRecoveryPoint(({ objectiveMs }) => objectiveMs),
+  },
+  {
+    name: 'lockstep_recovery_point_held_back',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: '1 for up to ten mirror topics that keep the recovery point of the link from advancing; absent otherwise',
+    labels: ['link', 'topic'],
+    samples: ({ links }) =>
+      links.flatMap(({ name: link, recoveryPoint }) =>
+        (recoveryPoint?.heldBackBy ?? []).map(topic => ({ labels: { link, topic }, value: 1 })),
+      ),
   },
   {
     name: 'lockstep_mirror_stranded_records',

@@ -73,7 +73,16 @@ const LINK_FOLDERS = [
   ['state/records', 'state'],
   ['mirror/partition', 'mirror/gaps', 'mirror'],
   ['remote/status', 'remote/topics', 'remote/checks'],
-  ['tasks', 'tasks/acls', 'tasks/groups', 'tasks/schemas', 'tasks/topics', 'tasks/promotion', 'tasks/reversal'],
+  [
+    'tasks',
+    'tasks/acls',
+    'tasks/recovery',
+    'tasks/groups',
+    'tasks/schemas',
+    'tasks/topics',
+    'tasks/promotion',
+    'tasks/reversal',
+  ],
   ['runtime'],
   ['views'],
   [

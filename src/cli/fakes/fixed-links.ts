@@ -45,6 +45,13 @@ const link = (name: string, change: object = {}) => ({
   bootstrap_servers: ['kafka-1.west.example.org:9092', 'kafka-2.west.example.org:9092'],
   max_lag: 1234,
   max_lag_ms: 8638,
+  recovery_point: {
+    time_ms: 1_790_000_000_000,
+    age_ms: 200_000,
+    objective_ms: 300_000,
+    held_back_by: ['payments'],
+    error: null,
+  },
   troubled_mirror_count: 0,
   mirror_problems: [
     { mirror_topic_name: 'payments', mirror_status: 'FAILED', reason: 'the source topic was deleted and recreated' },

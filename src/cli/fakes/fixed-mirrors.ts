@@ -100,9 +100,23 @@ const findings: Readonly<Record<string, object>> = {
   promote: { warnings: ['Source topic "orders" received writes in the last 2 s.'] },
   failover: {
     group_offsets: [
-      { group_id: 'billing', state: 'STALE', age_ms: 200_000, reason: 'the link is UNAVAILABLE' },
+      {
+        group_id: 'billing',
+        state: 'STALE',
+        age_ms: 200_000,
+        reason: 'the link is UNAVAILABLE',
+        repeated_records: 1300,
+      },
       { group_id: 'shipping', state: 'IN_USE', age_ms: null, reason: 'the group has active members on this cluster' },
     ],
+    recovery_point: { time_ms: 1_790_000_000_000, held_back_by: ['payments'], is_used: true },
+    split_transactions: {
+      producers: [
+        { producer_id: 1007, partition: 0, last_offset: 1198, aborted_offset: null },
+        { producer_id: 1007, partition: 1, last_offset: null, aborted_offset: 1190 },
+      ],
+      is_complete: false,
+    },
   },
 }
 

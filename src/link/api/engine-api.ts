@@ -8,6 +8,7 @@ import type { CutoversApi } from './cutover-api.ts'
 import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 import type { EventsApi } from './event-api.ts'
 import type { LinkHealthView, MirrorHealth } from './health-api.ts'
+import type { FailoverRecovery, RecoveryPointView, SplitTransactions } from './recovery-api.ts'
 import type { SchemaSyncView, SubjectView } from './schema-api.ts'
 import type { SourceTopicsApi } from './source-topics-api.ts'
 import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } from './statuses.ts'
@@ -21,6 +22,7 @@ export { cutoverStates } from './cutover-api.ts'
 export type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 export { everythingKept, type LinkEngineEvent, type NumberedEvent } from './event-api.ts'
 export { healthLevels, type MirrorHealth } from './health-api.ts'
+export type { SplitTransactions } from './recovery-api.ts'
 export type { SchemaSyncView, SubjectView } from './schema-api.ts'
 export type { TopicExplanation } from './source-topics-api.ts'
 export type { LinkState, MirrorSelection, MirrorState, MirrorStatus } from './statuses.ts'
@@ -114,6 +116,8 @@ export interface LinkView {
   /** Counts since the node started: the offsets that were synced, and by state those that each round skipped. */
   readonly groupOffsets: { readonly synced: number; readonly skipped: ReadonlyMap<string, number> }
   readonly ownedAcls: number
+  /** Absent if the link takes no recovery points, or has no running mirror. */
+  readonly recoveryPoint?: RecoveryPointView | undefined
   /** Absent if the link neither syncs schemas nor has subjects to release. */
   readonly schemas?: SchemaSyncView | undefined
   readonly categoryCounts: readonly { readonly category: string; readonly count: number }[]
@@ -164,6 +168,8 @@ export interface LagSample {
   /** A mirror's total lag, or a link's largest partition lag. */
   readonly lag: number | null
   readonly bytesPerSecond: number | null
+  /** Only for a link that has a recovery point. */
+  readonly recoveryPointAgeMs?: number
 }
 
 /** Without a topic, each method covers the whole link. */
@@ -210,6 +216,8 @@ export interface MirrorView {
     readonly sinceMs: number
   }[]
   readonly stopPoints: readonly StopPoint[]
+  /** Only after a failover that may have split transactions. */
+  readonly splitTransactions?: SplitTransactions
   /** Null unless the mirror is STOPPED and its source has been checked. */
   readonly stranded: StrandedView | null
   /** The current or last reverse of this topic. Null if there was none, or another action has followed it. */
@@ -272,6 +280,10 @@ export interface AlterMirrorRow {
   readonly sourceLastWriteAgeMs?: number | undefined
   /** Failover: the state and age of each synced group's offsets. */
   readonly groupOffsets?: readonly GroupOffsetAge[]
+  /** Failover: absent if the link takes no recovery points. */
+  readonly recovery?: FailoverRecovery
+  /** Failover: absent if no transaction can have been split. */
+  readonly splitTransactions?: SplitTransactions
   /** Failover with schema sync: the time since the last complete sync began. Null if none is known. */
   readonly schemaSyncAgeMs?: number | null
   /** Failover: the bytes that the retention after the failover will soon delete. Absent if unknown. */
@@ -458,4 +470,10 @@ export interface GroupOffsetView {
 }
 
 /** One group's offsets in one topic, summarized over the partitions. */
-export type GroupOffsetAge = Pick<GroupOffsetView, 'group' | 'state' | 'reason' | 'ageMs'>
+export interface GroupOffsetAge extends Pick<GroupOffsetView, 'group' | 'state' | 'reason' | 'ageMs'> {
+  /**
+   * Failover: the offsets between where the group resumes and its last known commit at the source. Null if the link
+   * does not set where it resumes.
+   */
+  readonly repeatedRecords?: number | null
+}

@@ -307,6 +307,11 @@ export const linkErrors = {
     kafka: 'INVALID_REQUEST',
     message: (d: { link: string }) => `Link '${d.link}' has had no cutover.`,
   },
+  FAILOVER_OPTIONS_CONFLICT: {
+    ...invalid,
+    message: () =>
+      'A failover cannot use both the recovery point and the latest offsets. Choose one, or neither to let the link decide.',
+  },
   PATTERN_INVALID: {
     ...invalid,
     message: (d: { pattern: string; problem: string }) => `'${d.pattern}' is not a regular expression: ${d.problem}.`,

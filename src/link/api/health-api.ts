@@ -40,6 +40,7 @@ export const healthCodes = {
   TASK_FAILING: 'DEGRADED',
   LAGGING: 'DEGRADED',
   NOT_CAUGHT_UP: 'DEGRADED',
+  RECOVERY_POINT_TOO_OLD: 'DEGRADED',
 } as const satisfies Record<string, HealthLevel>
 export type HealthCode = keyof typeof healthCodes
 

@@ -32,6 +32,19 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly traffic?: ProduceTraffic | undefined
   /** Why the source refuses this link's forwarded batches, with the remedy. */
   readonly forwardingRefusal?: string | undefined
+  /** The log keeps records that the source has deleted, until the recovery point has advanced. */
+  readonly trailsLogStart?: boolean | undefined
+  /** Other nodes send it only while the mirror is stopping. */
+  readonly recentWriters?: RecentWriters | undefined
+}
+
+/** The transactional producers that a partition has received last. Times are those of the fetch responses. */
+export interface RecentWriters {
+  /** The list is complete from this wall time on, and up to `endOffset`. */
+  readonly sinceMs: number
+  readonly endOffset: number
+  /** The least recent first. */
+  readonly writers: readonly { readonly producerId: string; readonly lastOffset: number; readonly timeMs: number }[]
 }
 
 /** Suspends the fetching of one mirror. A release names the id, so that it cannot end another hold. */

@@ -28,6 +28,7 @@ const rows = {
   PeerCheck: withPeer,
   Reversal: withPeer,
   GroupOffsetUpkeep: { isHidden: true },
+  RecoveryPoints: { isHidden: true },
   Watchdog: { isHidden: true, isLocal: true },
   SourceActivity: { isHidden: true },
   StrandedRecords: { isHidden: true },

@@ -24,3 +24,8 @@ export function includeListProblem(keys: readonly string[]): string | undefined 
   const refused = keys.find(key => neverCopied.has(key))
   return refused === undefined ? undefined : `must not list ${refused}, which is specific to each cluster`
 }
+
+export function topicListProblem(names: readonly string[]): string | undefined {
+  const refused = names.find(name => !/^[a-zA-Z0-9._-]{1,249}$/.test(name))
+  return refused === undefined ? undefined : `must be topic names that are separated by commas, not "${refused}"`
+}

@@ -16,7 +16,7 @@ import {
   stringRow,
 } from '../../core/config-rows.ts'
 import { aclFiltersRow } from './acl-filters.ts'
-import { includeListProblem, prefixProblem } from './config-values.ts'
+import { includeListProblem, prefixProblem, topicListProblem } from './config-values.ts'
 import { nameFiltersRow } from './name-filters.ts'
 import { schemaConfigRows } from './schema-config-rows.ts'
 import { securityConfigRows } from './security-config-rows.ts'
@@ -112,6 +112,23 @@ const syncRows = {
     'JSON filters that select the groups to sync. On bidirectional links, ' +
       'topicTypes (LOCAL_MIRROR, REMOTE_MIRROR) selects the direction.',
   ),
+  'consumer.offset.rewind.max.ms': ms(
+    900_000,
+    'How far a failover may rewind groups to the recovery point. Beyond that, they keep their latest offsets. ' +
+      "It also limits how long a mirror keeps records for them after the source's deletion. With 0, the link takes recovery points only for an objective or progress topics.",
+    0,
+  ),
+  'recovery.point.objective.ms': intRow({
+    min: 1000,
+    doc: 'The link is degraded while its recovery point is older. Keep it above twice consumer.offset.sync.ms.',
+  }),
+  'mirror.progress.topics': listRow({
+    default: [],
+    check: topicListProblem,
+    doc:
+      "Source topics that hold an application's positions, such as offset.storage.topic of Kafka Connect. " +
+      'Their mirrors never run ahead of the other mirrors, and wait while one of those is paused or has failed.',
+  }),
   'topic.config.sync.ms': ms(5000, 'Interval between topic config syncs.', 1000),
   'topic.config.sync.include': listRow({
     default: defaultIncludedTopicConfigs,

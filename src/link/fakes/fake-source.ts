@@ -10,7 +10,6 @@ import {
   type ClusterAcls,
   type EpochEnd,
   type FetchSink,
-  type OffsetSpec,
   type RateLimit,
   type SinkDecision,
   type SourceCluster,
@@ -138,6 +137,9 @@ export class FakeSource implements SourceClusterFactory {
   get fetched(): string[] {
     return [...this.#fetching.keys()].sort()
   }
+
+  /** The fetches of these topics get no response. */
+  readonly stalled = new Set<string>()
 
   /** Answers every started fetch once, as a real fetcher would; partitions that said stop are not asked again. */
   async deliver(): Promise<void> {
@@ -301,14 +303,16 @@ export class FakeSource implements SourceClusterFactory {
     })
   }
 
-  #offset(topic: string, partition: number, { spec, isolation }: { spec: OffsetSpec; isolation: string }): number {
+  #offset(topic: string, partition: number, query: Parameters<SourceCluster['listOffsets']>[2]): number {
+    const { spec, isolation, includesUnreplicated } = query
     const found = this.topics.get(topic)?.partitions[partition]
+    if (found && includesUnreplicated) return found.highWatermark + this.admin.unreplicated
     if (spec === 'latest' && isolation === 'read_committed' && found?.openSince !== undefined) return found.openSince
     return (spec === 'earliest' ? found?.logStartOffset : found?.highWatermark) ?? -1
   }
 
   async #deliverOne(fetching: Fetching): Promise<void> {
-    if (this.#clock.monotonicMs() < fetching.heldUntilMs) return
+    if (this.#clock.monotonicMs() < fetching.heldUntilMs || this.stalled.has(fetching.topic)) return
     const decision = await this.#deliver(fetching)
     const key = `${fetching.topic}-${fetching.partition}`
     if (decision === 'stop' && this.#fetching.get(key) === fetching) this.#fetching.delete(key)

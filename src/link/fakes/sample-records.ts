@@ -86,6 +86,8 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
       openTransactions: 2,
       overlappingProducerIds: [3n, 2n ** 60n],
       ofSource: false,
+      splitWriters: [{ producerId: 7n, lastOffset: 2 ** 52 - 1, abortedOffset: -1 }],
+      hasUnknownWriters: true,
     },
   ],
   trueConfigs: new Map([['max.message.bytes', '2000']]),

@@ -23,7 +23,9 @@ import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
 import { appendBatches, DeferredAppend, FatalAppend } from './partition/append-batches.ts'
 import { divergenceOf, tailDivergence } from './partition/divergence-point.ts'
 import type { EpochLedger } from './partition/epoch-ledger.ts'
+import type { LogStartTrail } from './partition/log-start-trail.ts'
 import type { IncidentKind, PartitionMetrics } from './partition/partition-metrics.ts'
+import type { ProgressGate } from './partition/progress-gate.ts'
 import {
   type RepairParts,
   skipDeleted,
@@ -72,6 +74,8 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly truncate: TruncationParts['truncate'] | undefined
   readonly ledger: EpochLedger
   readonly metrics: PartitionMetrics
+  readonly trail: LogStartTrail
+  readonly gate: ProgressGate
   readonly owner: PartitionOwner
   readonly settings: () => MirrorSettings
   readonly clock: Clock
@@ -168,14 +172,22 @@ export class MirrorPartition implements FetchSink {
     return divergence === undefined ? 'continue' : this.#truncated(divergence)
   }
 
-  async onBatches(batches: FetchedBatches): Promise<SinkDecision> {
-    const { log, isolation, copies, ledger, metrics, owner } = this.#options
+  async onBatches(response: FetchedBatches): Promise<SinkDecision> {
+    const { log, copies, ledger, metrics, gate, clock } = this.#options
     if (this.#stopped) return 'stop'
     const foreign = await this.#foreignTail()
     if (foreign) return foreign
     const before = log.state()
     // The log has changed since this fetch was sent, so the response is dropped and fetched again.
-    if (batches.fetchOffset !== this.position().offset) return 'continue'
+    if (response.fetchOffset !== this.position().offset) return 'continue'
+    const admitted = gate.admitted(response.records)
+    if (!admitted) {
+      const { retryAfterMs, reason } = gate.wait(response.records, clock.monotonicMs())
+      this.#responded(response)
+      metrics.transientError = reason
+      return { retryAfterMs }
+    }
+    const batches = admitted === response.records ? response : { ...response, records: admitted }
     const context = {
       wantedOffset: before.logEndOffset,
       logIsEmpty: before.isEmpty && before.logStartOffset === before.logEndOffset,
@@ -183,6 +195,8 @@ export class MirrorPartition implements FetchSink {
       lastSourceEpoch: ledger.lastEpoch(before.logEndOffset),
     }
     const verified = verifyBatches(batches.records, context)
+    const logEndOffset = context.logIsEmpty ? undefined : before.logEndOffset
+    metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs() })
     try {
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
       if (log.supervise) {
@@ -206,15 +220,25 @@ export class MirrorPartition implements FetchSink {
       return this.#notAppended(error)
     }
     this.#backoff.reset()
-    const { highWatermark, lastStableOffset, sentMs, receivedMs } = batches
-    const { clock } = this.#options
+    this.#responded(batches)
+    return verified.refusal ? this.#failed(verified.refusal) : 'continue'
+  }
+
+  /** Makes the log start offset follow the source's at once. Undefined if it does already. */
+  releaseLogStart(): Promise<unknown> | undefined {
+    const { log, trail } = this.#options
+    const offset = trail.release()
+    return offset > log.state().logStartOffset ? log.raiseLogStart(offset, { isBehind: false }) : undefined
+  }
+
+  #responded({ highWatermark, lastStableOffset, sentMs, receivedMs }: FetchedBatches): void {
+    const { log, isolation, metrics, owner, clock } = this.#options
     const wallClockMs = Math.round(clock.nowMs() - (clock.monotonicMs() - receivedMs))
     const { logEndOffset } = log.state()
     const isHeldBack =
       isolation === 'read_committed' && lastStableOffset <= logEndOffset && logEndOffset < highWatermark
     metrics.onResponse({ highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset })
     owner.onResponse(metrics.partition)
-    return verified.refusal ? this.#failed(verified.refusal) : 'continue'
   }
 
   /** The batches to append. Under read_committed, the gap guard and the log see a source without transactions. */
@@ -281,11 +305,21 @@ export class MirrorPartition implements FetchSink {
 
   /** Raises the log start offset as far as the log allows. The next fetch raises it further. */
   async #followLogStart(sourceLogStart: number, sourceEnd: number): Promise<void> {
-    const { log, settings } = this.#options
+    const { log, settings, trail, metrics } = this.#options
     const { logStartOffset, logEndOffset } = log.state()
-    const target = Math.min(sourceLogStart, logEndOffset)
-    if (settings().followLogStart && target > logStartOffset)
-      await log.raiseLogStart(target, { isBehind: sourceEnd > logEndOffset })
+    const follows = settings().followLogStart && sourceLogStart > logStartOffset
+    const allowed = follows ? trail.allowed(sourceLogStart) : logStartOffset
+    metrics.trailsLogStart = follows && allowed < sourceLogStart
+    const target = Math.min(allowed, logEndOffset)
+    if (target > logStartOffset) await log.raiseLogStart(target, { isBehind: sourceEnd > logEndOffset })
+  }
+
+  /** True if the records below an offset gap must stay for a recovery point. Stale keys must not outlive the gap. */
+  #keepsRecordsBelow(earliest: number): boolean {
+    const { log, trail, compaction } = this.#options
+    const { logEndOffset } = log.state()
+    if (compaction().isCompacted || log.mayLeaveGap?.(earliest - logEndOffset) === false) return false
+    return trail.isNeededBelow(logEndOffset)
   }
 
   async #outOfRange(
@@ -308,7 +342,7 @@ export class MirrorPartition implements FetchSink {
     try {
       const skipped = await skipDeleted(this.#repairParts, {
         earliest,
-        followLogStart: settings().followLogStart,
+        followLogStart: settings().followLogStart && !this.#keepsRecordsBelow(earliest),
         closeTransactions: next => this.#gaps.closeDeleted({ earliest, next }),
       })
       this.#fetchFrom = earliest

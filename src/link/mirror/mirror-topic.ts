@@ -21,10 +21,13 @@ import type { AuditedCopies } from './gaps/log-scan.ts'
 import { MirrorPartition, type MirrorSettings, type PartitionOwner } from './mirror-partition.ts'
 import { divergenceFrom } from './partition/compare-batches.ts'
 import { EpochLedger } from './partition/epoch-ledger.ts'
+import { LogStartTrail } from './partition/log-start-trail.ts'
 import { type IncidentCounts, type IncidentKind, PartitionMetrics } from './partition/partition-metrics.ts'
 import { PartitionPipeline } from './partition/partition-pipeline.ts'
 import { PartitionWatch } from './partition/partition-watch.ts'
+import { ProgressGate } from './partition/progress-gate.ts'
 import { sourceTimestampAt } from './partition/source-timestamp.ts'
+import type { RecoveryHolds } from './recovery-holds.ts'
 import { TransientErrors } from './transient-errors.ts'
 
 export interface MirrorTopicOptions {
@@ -36,6 +39,7 @@ export interface MirrorTopicOptions {
   readonly changes: MirrorChanges
   readonly incidents: IncidentCounts
   readonly audits: AuditQueue
+  readonly holds: RecoveryHolds
   /** For appends that wait. All partitions of a node do while it has no lease. */
   readonly heldAppends: LimitedWarning
   readonly suspensions: Suspensions
@@ -107,7 +111,7 @@ export class MirrorTopic {
     this.#meterTraffic()
     const failed = new Set(record.failures.map(failure => failure.partition))
     const stops = this.#partitions.map(({ pipeline }, partition) => {
-      if (!fetching || failed.has(partition) || !this.#leads(partition)) return pipeline.stop()
+      if (!fetching || failed.has(partition) || !this.#leads(partition)) return this.#stop(pipeline)
       this.#metrics[partition]?.started(this.#options.clock.monotonicMs())
       pipeline.start()
       return undefined
@@ -117,7 +121,18 @@ export class MirrorTopic {
 
   /** After it resolves nothing is fetched or appended any more. */
   async stop(): Promise<void> {
-    await Promise.all(this.#partitions.map(({ pipeline }) => pipeline.stop()))
+    await Promise.all(this.#partitions.map(({ pipeline }) => this.#stop(pipeline)))
+  }
+
+  /** A promote stops fetching before its decision. The topic must not keep records that the source has deleted. */
+  #stop(pipeline: PartitionPipeline): Promise<void> {
+    const { state, stopping } = this.#options.desired.mirror(this.id.linkId, this.id.mirrorTopic) ?? {}
+    const isPromoted = !stopping && (state === 'PENDING_STOPPED' || state === 'PENDING_SYNCHRONIZE')
+    const released = isPromoted ? pipeline.releaseLogStart() : undefined
+    if (!released) return pipeline.stop()
+    const warn = (error: unknown): void =>
+      this.#partitionLogger.warn("the log start offset stays below the source's", { error: messageOf(error) })
+    return released.catch(warn).then(() => pipeline.stop())
   }
 
   #grow({ startOffsets, sourceTopic }: MirrorRecord): void {
@@ -189,7 +204,7 @@ export class MirrorTopic {
   }
 
   #sink(metrics: PartitionMetrics, log: MirrorLog, signal: AbortSignal): MirrorPartition {
-    const { record, desired, destination, journal, settings, clock, random } = this.#options
+    const { record, desired, destination, journal, holds, settings, clock, random } = this.#options
     const { topicId, sourceClusterId, sourceTopicId } = record
     const { partition } = metrics
     const key = { topicId, partition, sourceClusterId }
@@ -206,6 +221,8 @@ export class MirrorTopic {
       compaction: () => this.#noteCompaction(),
       ledger,
       metrics,
+      trail: new LogStartTrail(() => holds.neededRecords(record, partition), clock),
+      gate: new ProgressGate(() => holds.progressLimit(record, partition)),
       owner,
       settings,
       clock,

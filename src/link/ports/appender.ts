@@ -57,6 +57,8 @@ export interface MirrorLog extends NodeLog {
    * above the log end. Absent if the destination writes none.
    */
   assertMaySkip?(): Promise<void>
+  /** False if `startAt` should skip this many offsets only in an empty log. Absent if a gap costs nothing. */
+  mayLeaveGap?(offsets: number): boolean
   /** The source has the offset at the log end. Consumers may start from now on, so a consent to fillers ends. */
   onFollowing?(): Promise<void>
   /**

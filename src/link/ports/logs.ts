@@ -6,6 +6,8 @@ export interface MirrorLogState {
   readonly logStartOffset: number
   readonly logEndOffset: number
   readonly highWatermark: number
+  /** Absent if only `openTransactions` can hold it below the high watermark, and in the state of older nodes. */
+  readonly lastStableOffset?: number
   readonly leaderEpoch: number
   /** True if the log has no batch, even below its start offset. Its first batch may then begin below the log end. */
   readonly isEmpty: boolean

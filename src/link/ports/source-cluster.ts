@@ -62,6 +62,8 @@ export interface SourceCluster extends SourceGroups {
     query: {
       readonly spec: OffsetSpec
       readonly isolation: IsolationLevel
+      /** With `latest`, returns the leader's log end offset instead of the high watermark. */
+      readonly includesUnreplicated?: boolean
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<Map<number, number>>

@@ -34,9 +34,9 @@ export interface GroupSyncingLink {
 }
 
 /** One round that syncs group offsets to the link's local mirrors. */
-export function groupOffsetsRound(parts: Parts, link: GroupSyncingLink, kind: GroupKind): Round {
+export function groupOffsetsRound(parts: Parts, link: GroupSyncingLink, kind: GroupKind, onRead: () => void): Round {
   return async (mirrors, signal) => {
-    const roundParts = { ...groupsOf(parts, link, kind), signal }
+    const roundParts = { ...groupsOf(parts, link, kind), signal, onRead }
     const errors = await syncGroupOffsets(roundParts, localMirrors(roundParts, mirrors))
     return [...errors, ...rewindErrors(link, kind, mirrors)]
   }
@@ -64,7 +64,7 @@ export function groupUpkeepRound(parts: Parts, link: GroupSyncingLink): SyncTask
   let checkedMs = parts.clock.monotonicMs()
   return async signal => {
     if (!link.configs.must('consumer.offset.sync.enable')) {
-      link.groupStates.keepOnly(() => false)
+      link.groupStates.clear()
       return []
     }
     const mirrors = parts.desired.mirrorsOf(link.linkId)

@@ -13,6 +13,7 @@ import { isInbound } from '../config/tunnel-configs.ts'
 import { AuditQueue } from '../mirror/gaps/audit-queue.ts'
 import type { MirrorSettings } from '../mirror/mirror-partition.ts'
 import { MirrorTopic } from '../mirror/mirror-topic.ts'
+import { RecoveryHolds } from '../mirror/recovery-holds.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
@@ -24,6 +25,7 @@ import { SyncWrites } from '../state/sync-writes.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { RecoveryPoints } from '../tasks/recovery/recovery-points.ts'
 import { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import type { SyncTask } from '../tasks/sync-task.ts'
 import { SourceActivity } from '../tasks/topics/source-activity.ts'
@@ -53,7 +55,8 @@ export class LinkRuntime {
   /** Mirrors that are not fetched while a promote checks them. */
   readonly #withheld = new Set<string>()
   /** Survives reconnects. */
-  readonly groupStates = new GroupSyncStates()
+  readonly groupStates: GroupSyncStates
+  readonly #holds: RecoveryHolds
   /** By topic id, why the last attempt to complete a promote or failover failed. */
   readonly stopBlockers = new Map<Uuid, string>()
   readonly autoCreation = new AutoCreation()
@@ -78,6 +81,8 @@ export class LinkRuntime {
       this.#parts,
     )
     this.#suspensions = new Suspensions(parts.clock)
+    this.groupStates = new GroupSyncStates(new RecoveryPoints(parts, link.linkId, () => this.#configs))
+    this.#holds = new RecoveryHolds(parts.desired, link.linkId, () => this.#configs)
     this.activity = new SourceActivity(parts.clock)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
@@ -192,7 +197,7 @@ export class LinkRuntime {
     const isCoordinator = this.#parts.coordinates()
     if (isCoordinator && !this.#coordinated) for (const task of this.#tasks) task.start()
     // Another node syncs the groups now, so these rows would be outdated when this node coordinates again.
-    if (!isCoordinator) this.groupStates.keepOnly(() => false)
+    if (!isCoordinator) this.groupStates.clear()
     if (!isCoordinator) this.withheldAclChanges.latest = undefined
     this.#coordinated = isCoordinator
   }
@@ -327,6 +332,7 @@ export class LinkRuntime {
       source,
       stallMs,
       audits: this.#audits,
+      holds: this.#holds,
       heldAppends: this.#heldAppends,
       suspensions: this.#suspensions,
       settings: () => this.#mirrorSettings,

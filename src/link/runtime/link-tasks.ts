@@ -29,6 +29,7 @@ import { checkPeer, peerCheckPeriodMs } from '../tasks/peer-check.ts'
 import type { MirrorCheck } from '../tasks/promotion/mirror-check.ts'
 import { promoteReady } from '../tasks/promotion/promotion.ts'
 import { isPromoted } from '../tasks/promotion/promotion-units.ts'
+import { RecoveryTask } from '../tasks/recovery/recovery-task.ts'
 import { confirmsReversals, reversalPeriodMs, reverseMirrors } from '../tasks/reversal/reversal.ts'
 import type { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions } from '../tasks/sync-task.ts'
@@ -74,8 +75,13 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
   const partitions = partitionRound(parts, link)
   const merged = (round: Round) => mergedRounds(round, record => stillMirrored(parts, record))
   const topicConfigs = merged(topicConfigsRound(parts, link))
-  const groupOffsets = merged(groupOffsetsRound(parts, link, consumerGroupKind))
-  const shareOffsets = merged(groupOffsetsRound(parts, link, shareGroupKind))
+  const recovery = new RecoveryTask(parts, link, link.groupStates.points)
+  const onRead = (): void => {
+    recovery.request()
+    link.task('RecoveryPoints')?.start()
+  }
+  const groupOffsets = merged(groupOffsetsRound(parts, link, consumerGroupKind, onRead))
+  const shareOffsets = merged(groupOffsetsRound(parts, link, shareGroupKind, onRead))
   const overFollowed = (round: Round) => (signal: AbortSignal) => {
     const mirrors = link.followed
     return mirrors.length === 0 ? Promise.resolve([]) : round(mirrors, signal)
@@ -107,6 +113,7 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
     GroupOffsetUpkeep: { periodMs: () => upkeepPeriodMs, work: groupUpkeepRound(parts, link) },
     ConsumerOffsetSync: groups(groupOffsets, consumerGroupKind),
     ShareGroupOffsetSync: groups(shareOffsets, shareGroupKind),
+    RecoveryPoints: { periodMs: recovery.periodMs, work: recovery.work, isConfigured: recovery.isConfigured },
     AclSync: {
       periodMs: () => link.configs.must('acl.sync.ms'),
       // ACLs that this cluster rejects have their own retry schedule (`AclRefusals`).

@@ -115,11 +115,12 @@ export class NodeService implements NodeEngine {
   }
 
   #reportsOf({ linkId, mirrorTopic, topicId }: MirrorRef): PartitionReport[] {
-    const { runtime, destination, clock } = this.#options.context
+    const { runtime, desired, destination, clock } = this.#options.context
     const topic = runtime(linkId)?.mirror(mirrorTopic)
     if (topic?.topicId !== topicId) return []
+    const isStopping = desired.mirror(linkId, mirrorTopic)?.stopping !== undefined
     return topic.metrics
       .filter(({ partition }) => destination.leads(topicId, partition))
-      .map(metrics => metrics.report(topicId, clock.monotonicMs()))
+      .map(metrics => metrics.report(topicId, clock.monotonicMs(), { withWriters: isStopping }))
   }
 }

@@ -3,16 +3,20 @@
 import { abortable } from '../../core/abort.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 
-/** Rejects after `timeoutMs`, even if `work` ignores its signal. The signal aborts whenever the call ends. */
+/**
+ * Rejects after `timeoutMs` or when `stop` aborts, even if `work` ignores its signal. That signal aborts whenever the
+ * call ends.
+ */
 export async function withDeadline<T>(
   clock: Clock,
   timeoutMs: number,
   work: (signal: AbortSignal) => Promise<T>,
+  stop?: AbortSignal,
 ): Promise<T> {
   const deadline = new AbortController()
   const timer = clock.after(timeoutMs, () => deadline.abort(new Error(`no response within ${timeoutMs} ms`)))
   try {
-    return await abortable(work(deadline.signal), deadline.signal)
+    return await abortable(abortable(work(deadline.signal), deadline.signal), stop)
   } finally {
     timer.cancel()
     deadline.abort()

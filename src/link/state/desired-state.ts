@@ -9,6 +9,7 @@ import type { MirrorCreationRecord } from './records/mirror-creation-record.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 import type { OwnedAclRecord } from './records/owned-acl-record.ts'
 import type { StateChangeRecord } from './records/record-codec.ts'
+import type { RecoveryRecord } from './records/recovery-record.ts'
 import type { EpochRange, GapState, SourceEpochsRecord } from './records/source-epochs-record.ts'
 import {
   groupOffsetsKey,
@@ -17,6 +18,7 @@ import {
   mirrorKey,
   ownedAclKey,
   recordKinds,
+  recoveryKey,
   type StateKey,
   sourceEpochsKey,
   stateKeyText,
@@ -36,6 +38,7 @@ export class DesiredState {
   readonly #epochs = new Map<string, SourceEpochsRecord>()
   readonly #groupOffsets = new Map<string, GroupOffsetsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
+  readonly #recoveries = new Map<string, RecoveryRecord>()
   readonly #unreadable = new Map<string, UnreadableRecord>()
   readonly #mirrorsByTopicId = new Map<Uuid, Map<string, MirrorRecord>>()
   readonly #epochKeysByTopicId = new Map<Uuid, Map<string, StateKey>>()
@@ -44,8 +47,10 @@ export class DesiredState {
   #garbage: string | undefined
   #secretKeyId: string | undefined
   #reservedProducerIds: readonly IdRange[] = []
+  #version = 0
 
   apply(change: StateChangeRecord): void {
+    this.#version++
     switch (change.kind) {
       case 'coordinator':
         this.#secretKeyId = change.keyId ?? this.#secretKeyId
@@ -53,6 +58,8 @@ export class DesiredState {
       case 'reserved-ids':
         this.#reservedProducerIds = change.ranges
         return
+      case 'recovery':
+        return this.#readable(recoveryKey(change.record.linkId), text => this.#recoveries.set(text, change.record))
       case 'garbage':
         this.#garbage = change.reason
         return
@@ -82,6 +89,11 @@ export class DesiredState {
         return this.#readable(groupOffsetsKey(linkId, group), text => this.#groupOffsets.set(text, change.record))
       }
     }
+  }
+
+  /** Grows with every applied record, so that a reader can cache what it derives. */
+  get version(): number {
+    return this.#version
   }
 
   /** The id of the cluster's secret key, as a coordinator last recorded it. */
@@ -166,6 +178,10 @@ export class DesiredState {
     return [...this.#groupOffsets.values()].filter(record => record.linkId === linkId).map(({ group }) => group)
   }
 
+  recovery(linkId: Uuid): RecoveryRecord | undefined {
+    return this.#recoveries.get(stateKeyText(recoveryKey(linkId)))
+  }
+
   /** ACLs of this cluster that the link created. */
   ownedAcls(linkId: Uuid): AclBinding[] {
     return [...this.#ownedAcls.values()].filter(record => record.linkId === linkId).map(({ acl }) => acl)
@@ -231,6 +247,7 @@ export class DesiredState {
       if (this.#creations.delete(text) && this.#creations.size === 0) this.#creatingLinks.clear()
       this.#groupOffsets.delete(text)
       this.#ownedAcls.delete(text)
+      this.#recoveries.delete(text)
       if (!this.#epochs.delete(text)) return
       const ofTopic = this.#epochKeysByTopicId.get(key.scope)
       ofTopic?.delete(text)

@@ -5,6 +5,7 @@ import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Backlog, CatchUpEstimator } from './catch-up.ts'
 import { type LagParts, type LagReading, readLag, worstLag } from './lag-view.ts'
+import { recoveryPointView } from './recovery-view.ts'
 
 /** A multiple of the period of the other nodes' reports. Otherwise their throughput would appear to oscillate. */
 const PERIOD_MS = 4000
@@ -34,11 +35,19 @@ class Series {
 
 const known = (value = Number.NaN): number | null => (Number.isNaN(value) ? null : Math.round(value))
 
+interface Round {
+  readonly round: number
+  readonly timeMs: number
+  readonly atMs: number
+  /** The age of each link's recovery point, by link id. */
+  readonly agesMs: ReadonlyMap<string, number>
+}
+
 export class LagHistory implements LagHistoryApi {
   readonly #parts: Parts
   /** By link id or topic id, so a recreated link or topic starts empty. */
   readonly #series = new Map<string, Series>()
-  #rounds: { readonly round: number; readonly timeMs: number; readonly atMs: number }[] = []
+  #rounds: Round[] = []
   #timer: Timer | undefined
 
   constructor(parts: Parts) {
@@ -60,8 +69,12 @@ export class LagHistory implements LagHistoryApi {
   samples(link: string, topic?: string): LagSample[] {
     const { series } = this.#find(link, topic)
     if (!series) return []
-    const samples = this.#rounds.map(({ round, timeMs }) => ({ timeMs, ...series.at(round) }))
-    const first = samples.findIndex(({ lag }) => lag !== null)
+    const linkId = topic === undefined ? this.#parts.desired.linkByName(link)?.linkId : undefined
+    const samples = this.#rounds.map(({ round, timeMs, agesMs }): LagSample => {
+      const recoveryPointAgeMs = agesMs.get(linkId ?? '')
+      return { timeMs, ...series.at(round), ...(recoveryPointAgeMs !== undefined && { recoveryPointAgeMs }) }
+    })
+    const first = samples.findIndex(({ lag, recoveryPointAgeMs }) => lag !== null || recoveryPointAgeMs !== undefined)
     return first < 0 ? [] : samples.slice(first)
   }
 
@@ -87,8 +100,11 @@ export class LagHistory implements LagHistoryApi {
     const atMs = clock.monotonicMs()
     const previous = this.#rounds.at(-1) ?? { round: 0, atMs }
     const round = previous.round + 1
-    this.#rounds = [...this.#rounds.slice(1 - SAMPLES_MAX), { round, timeMs: Math.round(clock.nowMs()), atMs }]
+    const agesMs = new Map<string, number>()
+    this.#rounds = [...this.#rounds.slice(1 - SAMPLES_MAX), { round, timeMs: Math.round(clock.nowMs()), atMs, agesMs }]
     for (const { linkId } of desired.links()) {
+      const ageMs = recoveryPointView(this.#parts, linkId)?.ageMs
+      if (typeof ageMs === 'number') agesMs.set(linkId, ageMs)
       const readings: LagReading[] = []
       let linkRate = Number.NaN
       for (const record of desired.mirrorsOf(linkId).filter(isMirrored)) {

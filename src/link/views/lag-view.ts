@@ -71,10 +71,11 @@ export function partitionReportOf(
   context: LagParts,
   record: MirrorRecord,
   partition: number,
+  options?: { readonly withWriters: boolean },
 ): PartitionReport | undefined {
   const { topicId } = record
   if (!context.destination.leads(topicId, partition)) return context.nodes.reports.of(topicId, partition)
-  return reportOf(context, record, runningTopic(context, record)?.metrics[partition])
+  return runningTopic(context, record)?.metrics[partition]?.report(topicId, context.clock.monotonicMs(), options)
 }
 
 const reportOf = ({ clock }: LagParts, { topicId }: MirrorRecord, metrics: LagMetrics | undefined) =>
@@ -98,6 +99,8 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       sinceHeldBackMs: _held,
       traffic: _traffic,
       forwardingRefusal: _refusal,
+      trailsLogStart: _trails,
+      recentWriters: _writers,
       commitBlocker,
       ...shown
     } = report

@@ -20,6 +20,8 @@ export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'ta
   readonly leftoverBlock?: string | undefined
   /** Why forwarded producers could get errors that they do not retry. */
   readonly forwardingRisks?: readonly string[]
+  /** Describes how the recovery point misses the link's objective. */
+  readonly missedObjective?: string | undefined
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -39,6 +41,8 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
     found.set('SOURCE_WRITE_BLOCKED', empty('SOURCE_WRITE_BLOCKED', link.leftoverBlock))
   if (link.forwardingRisks?.length)
     found.set('FORWARDING_AT_RISK', empty('FORWARDING_AT_RISK', link.forwardingRisks.join(' ')))
+  if (link.missedObjective !== undefined)
+    found.set('RECOVERY_POINT_TOO_OLD', empty('RECOVERY_POINT_TOO_OLD', link.missedObjective))
   for (const { mirrorTopicName: topic, health } of link.mirrors)
     for (const { code, message } of health.reasons) {
       const reason = found.get(code) ?? empty(code, message)

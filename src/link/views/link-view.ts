@@ -9,6 +9,7 @@ import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { cutoverSummary, leftoverBlocks, leftoverBlockText, runningCutoverText } from './cutover-view.ts'
 import { linkHealthView } from './link-health-view.ts'
 import { categoryCounts, linkMetrics, type ViewParts } from './mirror-view.ts'
+import { missedObjective, recoveryPointView } from './recovery-view.ts'
 
 export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const mirrors = context.desired.mirrorsOf(link.linkId)
@@ -20,6 +21,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const running = mirrors.filter(({ state, stopping }) => state !== 'STOPPED' && !stopping)
   const forwarded = forwardsProduce(link.configs) ? running.map(({ topicId }) => topicId) : []
   const schemas = context.runtime(link.linkId)?.schemas
+  const recoveryPoint = recoveryPointView(context, link.linkId)
   return {
     name: link.name,
     linkId: link.linkId,
@@ -36,6 +38,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
       staleReason,
       mirrors: shown,
       forwardingRisks: forwarded.length > 0 ? (context.destination.fence?.forwarding?.risks(forwarded) ?? []) : [],
+      missedObjective: recoveryPoint && missedObjective(recoveryPoint),
       cutover: runningCutoverText(link.cutover),
       leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
     }),
@@ -46,6 +49,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     groupOffsets: context.runtime(link.linkId)?.groupStates.counts ?? { synced: 0, skipped: new Map() },
     ownedAcls: context.desired.ownedAcls(link.linkId).length,
     schemas: schemas?.isActive ? schemas.status.view(context.clock.nowMs()) : undefined,
+    ...(recoveryPoint && { recoveryPoint }),
     categoryCounts: categoryCounts(mirrors),
     tasks,
   }

@@ -1,5 +1,6 @@
 /** Decides the health of a mirror for REST, the CLI, the web UI, events, metrics and dry runs. Pure. */
 
+import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import { type HealthCode, type HealthReason, healthCodes, type MirrorHealth } from '../api/health-api.ts'
@@ -212,7 +213,7 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
   if (inSync && unreplicatedMs >= UNREPLICATED_MS)
     yield [
       'BROKERS_BEHIND',
-      `no Kafka broker has the records that ${leader} mirrored ${duration(unreplicatedMs)} ago. ` +
+      `no Kafka broker has the records that ${leader} mirrored ${durationText(unreplicatedMs)} ago. ` +
         `Check the load of ${named('broker', inSync)}, replication throttles, and the network path to ${leader}`,
     ]
   else if (lag === null)
@@ -221,12 +222,12 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
     yield [
       'NOT_CAUGHT_UP',
       `a partition is ${counted(lag, 'record')} behind, ` +
-        `and has not caught up ${behindMs ? `in ${duration(behindMs)}` : 'yet'}. ${lagRemedy}`,
+        `and has not caught up ${behindMs ? `in ${durationText(behindMs)}` : 'yet'}. ${lagRemedy}`,
     ]
   else if (lagMs >= LAGGING_MS && lag === 0)
-    yield ['LAGGING', `a partition has not been fetched for ${duration(lagMs)}, and may be behind. ${lagRemedy}`]
+    yield ['LAGGING', `a partition has not been fetched for ${durationText(lagMs)}, and may be behind. ${lagRemedy}`]
   else if (lagMs >= LAGGING_MS)
-    yield ['LAGGING', `a partition is ${counted(lag, 'record')} and ${duration(lagMs)} behind. ${lagRemedy}`]
+    yield ['LAGGING', `a partition is ${counted(lag, 'record')} and ${durationText(lagMs)} behind. ${lagRemedy}`]
 }
 
 const otherLagRemedy = 'If the lag does not shrink, check bandwidth, throttles and source quotas'
@@ -244,8 +245,3 @@ function named(kind: string, ids: readonly number[], conjunction: 'and' | 'or' =
 }
 
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
-
-function duration(ms: number): string {
-  if (ms < 120_000) return `${Math.ceil(ms / 1000)} s`
-  return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 3_600_000)} h`
-}

@@ -28,6 +28,7 @@ import {
   summarizeLag,
   worstLag,
 } from './lag-view.ts'
+import { splitTransactionsOf } from './recovery-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
 import { produceTraffic } from './traffic-view.ts'
 
@@ -61,6 +62,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
       lastSourceEpoch: lastSourceEpoch ?? null,
       stopTimeMs: timeMs,
     })),
+    ...splitTransactionsOf(record.stopPoints),
     stranded: context.runtime(record.linkId)?.stranded.of(record) ?? null,
     reversal: reversalView(record, context.runtime(record.linkId)),
   }

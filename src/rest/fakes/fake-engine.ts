@@ -229,6 +229,7 @@ export function fakeLink(name: string, linkId: Uuid): LinkView {
       mirroredBytes: 8192,
       groupOffsets: { synced: 3, skipped: new Map([['IN_USE', 2]]) },
       ownedAcls: 4,
+      recoveryPoint: { timeMs: 1000, ageMs: 42_000, objectiveMs: 60_000, heldBackBy: ['orders'], error: null },
     },
     categoryCounts: [{ category: 'ACTIVE', count: 2 }],
     mirrorCounts: [{ status: 'ACTIVE', count: 1 }],

@@ -17,8 +17,11 @@ export function lagFieldsOf(
     ...(view.limitedBy && { limited_by: view.limitedBy }),
   }
   if (query.include_lag_history !== 'true') return { catch_up: catchUp }
-  const samples = history
-    .samples(link, topic)
-    .map(({ timeMs, lag, bytesPerSecond }) => ({ time_ms: timeMs, lag, bytes_per_second: bytesPerSecond }))
+  const samples = history.samples(link, topic).map(({ timeMs, lag, bytesPerSecond, recoveryPointAgeMs }) => ({
+    time_ms: timeMs,
+    lag,
+    bytes_per_second: bytesPerSecond,
+    ...(recoveryPointAgeMs !== undefined && { recovery_point_age_ms: recoveryPointAgeMs }),
+  }))
   return { catch_up: catchUp, lag_history: samples }
 }

@@ -156,6 +156,15 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
     mirror_health_counts: link.health.mirrorCounts.map(({ level, count }) => ({ health: level, count })),
     ...(link.cutover && { cutover: cutoverSummaryData(link.cutover) }),
     ...(link.schemas && { schema_sync: schemaSyncData(link.schemas) }),
+    ...(link.recoveryPoint && {
+      recovery_point: {
+        time_ms: link.recoveryPoint.timeMs,
+        age_ms: link.recoveryPoint.ageMs,
+        objective_ms: link.recoveryPoint.objectiveMs,
+        held_back_by: [...link.recoveryPoint.heldBackBy],
+        error: link.recoveryPoint.error,
+      },
+    }),
     link_mode: link.mode,
     bootstrap_servers: [...link.bootstrapServers],
     mirror_problems: link.mirrorProblems.map(({ topic, status, reason }) => ({

@@ -1,5 +1,11 @@
 /** Mirrors and outcomes of verbs in the words of REST; called by the mirror routes. */
-import type { AlterMirrorRow, MirrorHealth, MirrorLagView, MirrorView } from '../../link/api/engine-api.ts'
+import type {
+  AlterMirrorRow,
+  MirrorHealth,
+  MirrorLagView,
+  MirrorView,
+  SplitTransactions,
+} from '../../link/api/engine-api.ts'
 import type { AlterMirrorsResponse, MirrorData } from '../schemas/mirrors.ts'
 
 /** KafkaMirrorData. */
@@ -46,6 +52,7 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
       last_source_epoch: point.lastSourceEpoch,
       stop_time_ms: point.stopTimeMs,
     })),
+    ...splitData(mirror.splitTransactions),
     stranded: mirror.stranded && {
       records: mirror.stranded.records,
       checked_time_ms: mirror.stranded.checkedTimeMs,
@@ -76,6 +83,17 @@ function healthData({ level, reasons }: MirrorHealth): Pick<MirrorData, 'health'
       partitions: [...partitions],
     })),
   }
+}
+
+function splitData(split: SplitTransactions | undefined): Pick<MirrorData, 'split_transactions'> {
+  if (!split) return {}
+  const producers = split.producers.map(({ producerId, partition, lastOffset, abortedOffset }) => ({
+    producer_id: producerId,
+    partition,
+    last_offset: lastOffset,
+    aborted_offset: abortedOffset,
+  }))
+  return { split_transactions: { producers, is_complete: split.isComplete } }
 }
 
 function lagData(lag: MirrorLagView) {
@@ -127,12 +145,21 @@ export function alterData(
     open_transactions: row.openTransactions,
     groups_behind: [...(row.groupsBehind ?? [])],
     groups_in_use: [...(row.groupsInUse ?? [])],
-    group_offsets: (row.groupOffsets ?? []).map(({ group, state, ageMs, reason }) => ({
+    group_offsets: (row.groupOffsets ?? []).map(({ group, state, ageMs, reason, repeatedRecords }) => ({
       group_id: group,
       state,
       age_ms: ageMs,
       reason,
+      ...(repeatedRecords !== undefined && { repeated_records: repeatedRecords }),
     })),
+    ...(row.recovery && {
+      recovery_point: {
+        time_ms: row.recovery.timeMs,
+        held_back_by: [...row.recovery.heldBackBy],
+        is_used: row.recovery.isUsed,
+      },
+    }),
+    ...splitData(row.splitTransactions),
     source_last_write_age_ms: row.sourceLastWriteAgeMs ?? null,
     ...(row.schemaSyncAgeMs !== undefined && { schema_sync_age_ms: row.schemaSyncAgeMs }),
     retention_bytes_at_risk: row.retentionBytesAtRisk ?? null,

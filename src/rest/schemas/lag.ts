@@ -22,6 +22,8 @@ const LagSample = Type.Object({
   /** A mirror's total lag, or a link's largest partition lag. */
   lag: nullable(Type.Integer()),
   bytes_per_second: nullable(Type.Integer()),
+  /** Only for a link that had a recovery point. */
+  recovery_point_age_ms: Type.Optional(Type.Integer()),
 })
 export type LagSample = Static<typeof LagSample>
 

@@ -5,6 +5,7 @@ import { CutoverSummaryData } from './cutover-status.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { linkHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
+import { RecoveryPointData } from './recovery.ts'
 import { type LinkState, type MirrorStatus, openState } from './states.ts'
 import { SchemaSyncData } from './subjects.ts'
 
@@ -71,6 +72,8 @@ export const LinkData = item('KafkaLinkData', {
   cutover: Type.Optional(CutoverSummaryData),
   /** Also absent if the link neither syncs schemas nor has subjects to release. */
   schema_sync: Type.Optional(SchemaSyncData),
+  /** Also absent if the link takes no recovery points, or has no running mirror. */
+  recovery_point: Type.Optional(RecoveryPointData),
   ...linkHealthFields,
   ...lagFields,
 })

@@ -5,6 +5,7 @@ import { type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { mirrorHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
+import { FailoverRecoveryData, SplitTransactionsData } from './recovery.ts'
 import { type MirrorStatus, openState } from './states.ts'
 
 export const CreateMirrorBody = Type.Object(
@@ -103,6 +104,8 @@ export const MirrorData = item('KafkaMirrorData', {
       stop_time_ms: Type.Integer(),
     }),
   ),
+  /** Only after a failover that may have split transactions. */
+  split_transactions: Type.Optional(SplitTransactionsData),
   /** What the old source has beyond the stop points; null unless the mirror is STOPPED and the source was checked. */
   stranded: nullable(
     Type.Object({
@@ -198,8 +201,17 @@ const AlterMirrorsData = Type.Object({
       state: Type.String(),
       age_ms: nullable(Type.Integer()),
       reason: nullable(Type.String()),
+      /**
+       * The offsets between where the group resumes and its last known commit at the source. Null if the link does not
+       * set where it resumes. Earlier releases omit it.
+       */
+      repeated_records: Type.Optional(nullable(Type.Integer())),
     }),
   ),
+  /** Only in a failover of a link that takes recovery points: that of the topics in the request. */
+  recovery_point: Type.Optional(FailoverRecoveryData),
+  /** Only in a failover that may split transactions. */
+  split_transactions: Type.Optional(SplitTransactionsData),
   /** promote: an upper bound on the age of the last write at the source; null = none was found in the last minute. */
   source_last_write_age_ms: nullable(Type.Integer()),
   /** Only in a failover with schema sync: the time since the last complete sync began. Null if none is known. */

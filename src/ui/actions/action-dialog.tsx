@@ -25,6 +25,9 @@ export interface ActionDialogProps {
   readonly close: () => void
 }
 
+/** At most one of them can be chosen. */
+const RECOVERY_OPTIONS: readonly MirrorActionOption[] = ['useRecoveryPoint', 'useLatestOffsets']
+
 export function ActionDialog({ link, action, topics, close }: ActionDialogProps) {
   const { flags, dry, done, error, isLoading, act } = useAction(link, action, topics)
   const isConfirmed = useSignal(false)
@@ -70,6 +73,7 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
       {(facts?.options ?? [])
         .filter(flag => flag !== 'together' || topics.length > 1)
         .filter(flag => flag !== 'acceptFillers' || clientGuarantee.value !== undefined)
+        .filter(flag => !RECOVERY_OPTIONS.includes(flag) || dry.value?.some(row => row.recovery_point))
         .map(flag => (
           <label key={flag} class="check">
             <input
@@ -126,7 +130,8 @@ function useAction(link: string, action: string, topics: readonly string[]) {
 }
 
 function toggled(flags: ReadonlySet<MirrorActionOption>, flag: MirrorActionOption): ReadonlySet<MirrorActionOption> {
-  const changed = new Set(flags)
+  const others = RECOVERY_OPTIONS.includes(flag) ? RECOVERY_OPTIONS.filter(option => option !== flag) : []
+  const changed = new Set([...flags].filter(option => !others.includes(option)))
   if (!changed.delete(flag)) changed.add(flag)
   return changed
 }

@@ -30,6 +30,8 @@ export interface Impact {
   /** How long ago the worst partition had all that its source had. */
   readonly behindMs: number
   readonly transactions: number
+  /** Records that groups had committed, and will read again. */
+  readonly repeated: number
   readonly groupsBehind: readonly string[]
   readonly groupsInUse: readonly string[]
   readonly retentionBytes: number
@@ -54,6 +56,7 @@ export function impactOf(rows: readonly AlterRow[]): Impact {
     unknown: lags.filter(lag => lag === null).length,
     behindMs: Math.max(0, ...partitions.map(({ lag_ms: ms }) => ms ?? 0)),
     transactions: sum(row => row.open_transactions),
+    repeated: sum(row => row.group_offsets.reduce((total, group) => total + (group.repeated_records ?? 0), 0)),
     groupsBehind: union(row => row.groups_behind),
     groupsInUse: union(row => row.groups_in_use),
     retentionBytes: sum(row => row.retention_bytes_at_risk ?? 0),

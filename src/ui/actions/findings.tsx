@@ -2,8 +2,9 @@
 import { healthWords } from '../../rest/schemas/health-text.ts'
 import { Notice } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
-import { counted, durationText } from '../text/numbers.ts'
+import { counted, durationText, numberText } from '../text/numbers.ts'
 import type { AlterRow } from './action-text.ts'
+import { SplitTransactions } from './split-transactions.tsx'
 
 const WARNINGS_SHOWN = 3
 const GROUPS_SHOWN = 100
@@ -24,6 +25,7 @@ export function Findings({ rows }: { readonly rows: readonly AlterRow[] }) {
         </details>
       ) : null}
       <GroupAges rows={rows} />
+      <SplitTransactions rows={rows} />
     </>
   )
 }
@@ -60,20 +62,24 @@ function GroupAges({ rows }: { readonly rows: readonly AlterRow[] }) {
               <th>Group</th>
               <th>Topic</th>
               <th class="figure">Offset age</th>
+              <th class="figure">Repeats</th>
               <th>State</th>
             </tr>
           </thead>
           <tbody>
-            {groups.slice(0, GROUPS_SHOWN).map(({ group_id: group, topic, age_ms: ageMs, state, reason }) => (
-              <tr key={`${topic} ${group}`}>
-                <td class="mono">{group}</td>
-                <td class="mono">{topic}</td>
-                <td class="figure">{durationText(ageMs)}</td>
-                <td>
-                  <Status value={state} /> <span class="muted">{reason}</span>
-                </td>
-              </tr>
-            ))}
+            {groups
+              .slice(0, GROUPS_SHOWN)
+              .map(({ group_id: group, topic, age_ms: ageMs, repeated_records: repeats = null, state, reason }) => (
+                <tr key={`${topic} ${group}`}>
+                  <td class="mono">{group}</td>
+                  <td class="mono">{topic}</td>
+                  <td class="figure">{durationText(ageMs)}</td>
+                  <td class="figure">{numberText(repeats)}</td>
+                  <td>
+                    <Status value={state} /> <span class="muted">{reason}</span>
+                  </td>
+                </tr>
+              ))}
           </tbody>
         </table>
       </div>

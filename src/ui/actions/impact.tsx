@@ -109,6 +109,7 @@ function metricsOf(action: string, impact: Impact): Metric[] {
     value: numberText(impact.transactions),
     tone: 'warn',
   })
+  add(impact.repeated, { text: 'records that groups will repeat', value: numberText(impact.repeated), tone: 'warn' })
   if (action === 'promote')
     metrics.push({
       text: 'groups not in sync yet',

@@ -61,7 +61,11 @@ const WORDS: Readonly<Record<string, string>> = {
 }
 
 /** The tabs that explain a cause. The others are a filter of the link's mirrors. */
-const TABS: Readonly<Record<string, string>> = { TASK_FAILING: '/tasks', CUTOVER_IN_PROGRESS: '/cutover' }
+const TABS: Readonly<Record<string, string>> = {
+  TASK_FAILING: '/tasks',
+  CUTOVER_IN_PROGRESS: '/cutover',
+  RECOVERY_POINT_TOO_OLD: '',
+}
 
 const LINK_ERRORS: Readonly<Record<string, string>> = { FAILED: 'has failed', UNAVAILABLE: 'is unavailable' }
 

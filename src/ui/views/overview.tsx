@@ -1,6 +1,7 @@
 /** Everything at a glance: what is wrong, which clusters are linked, how far behind each link is. The first view. */
 import { useSignal } from '@preact/signals'
 import type { LinkData } from '../../rest/schemas/links.ts'
+import { recoveryNotes } from '../../rest/schemas/recovery-text.ts'
 import { CreateLink } from '../actions/create-link.tsx'
 import { connectionProblem, links, nodes } from '../live/cluster-state.ts'
 import { linkHref, linkStatus, type Problem, problemsOf, TROUBLED } from '../live/problems.ts'
@@ -12,7 +13,7 @@ import { Nothing, Notice } from '../parts/notice.tsx'
 import { Sparkline } from '../parts/sparkline.tsx'
 import { Status, toneOf } from '../parts/status.tsx'
 import { throughputText, timeLagText } from '../text/lag.ts'
-import { counted, numberText, statusWords } from '../text/numbers.ts'
+import { counted, durationText, numberText, statusWords } from '../text/numbers.ts'
 import { LinkMap } from './link-map.tsx'
 
 export function Overview() {
@@ -162,6 +163,20 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
         </dd>
         <Sparkline values={samples.map(sample => sample.bytes_per_second)} tone="good" />
       </div>
+      {link.recovery_point ? (
+        <div>
+          <dt>Recovery point age</dt>
+          {link.recovery_point.age_ms === null ? (
+            <dd class="not-known">unknown</dd>
+          ) : (
+            <dd class="live-figure">
+              <strong>{durationText(link.recovery_point.age_ms)}</strong>
+            </dd>
+          )}
+          <Sparkline values={samples.map(sample => sample.recovery_point_age_ms ?? null)} />
+          <dd class="note">{recoveryNotes(link.recovery_point, durationText).join('; ')}</dd>
+        </div>
+      ) : null}
     </>
   )
 }

@@ -195,6 +195,23 @@ const linkCases: readonly AlertCase[] = [
     quiet: 45,
     fires: 'never',
   },
+  // The age grows beyond the objective, or the link loses its recovery point.
+  ...['20x9 400+60x20', '20x9 stale'].map(age => ({
+    alert: 'LockstepRecoveryPointTooOld',
+    series: {
+      [`lockstep_recovery_point_objective_seconds{${node},link="west"}`]: '300x30',
+      [`lockstep_recovery_point_age_seconds{${node},link="west"}`]: age,
+    },
+    quiet: 11,
+    fires: 13,
+    labels: ofLink,
+  })),
+  {
+    alert: 'LockstepRecoveryPointTooOld',
+    series: { [`lockstep_recovery_point_age_seconds{${node},link="west"}`]: '0+60x60' },
+    quiet: 45,
+    fires: 'never',
+  },
   {
     alert: 'LockstepLinkUnavailable',
     series: { [linkIn('UNAVAILABLE')]: forMinutes(20), [linkIn('ACTIVE')]: '1x9 0x20' },

@@ -199,6 +199,18 @@ groups:
           summary: "Group offsets of link {{ $labels.link }} are out of date or incomplete"
           description: "If the source is lost now, these groups resume from an old commit, or without its metadata."
           runbook: docs/alerts.md#lockstepgroupoffsetsstale
+      - alert: LockstepRecoveryPointTooOld
+        expr: |
+          max by (cluster, link) (lockstep_recovery_point_objective_seconds)
+          unless on (cluster, link)
+          max by (cluster, link) (lockstep_recovery_point_age_seconds)
+            <= max by (cluster, link) (lockstep_recovery_point_objective_seconds)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Link {{ $labels.link }} misses its recovery point objective of {{ $value | humanizeDuration }}"
+          description: "A failover now could lose older records than the objective allows."
+          runbook: docs/alerts.md#locksteprecoverypointtooold
       - alert: LockstepNoCoordinator
         expr: max by (cluster) (lockstep_link_coordinator) == 0
         for: 2m

@@ -1,6 +1,8 @@
 /** `lockstep link describe` */
 
 import type { LinkData } from '../../../rest/schemas/links.ts'
+import type { RecoveryPointData } from '../../../rest/schemas/recovery.ts'
+import { recoveryNotes } from '../../../rest/schemas/recovery-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printOne } from '../../output.ts'
 import { catchUpDetails, counted, orUnknown, timeText } from '../../words.ts'
@@ -24,10 +26,22 @@ const FOR_PEOPLE: readonly Column<{ link: LinkData }>[] = [
   { heading: 'Max Time Lag', key: 'max_lag_ms', value: row => orUnknown(row.link.max_lag_ms, timeText) },
 ]
 
+function ageText(point: RecoveryPointData): string {
+  const notes = recoveryNotes(point, timeText)
+  return orUnknown(point.age_ms, timeText) + (notes.length > 0 ? ` (${notes.join('; ')})` : '')
+}
+
 export const describeLink: CommandAction = async (context, [name = '']) => {
   const link = await context.admin.describeLink(name)
-  const { catch_up: catchUp, cutover } = link
+  const { catch_up: catchUp, cutover, recovery_point: point } = link
   const columns = [...linkColumns, ...healthColumns(context), STATES, ...(context.format === 'human' ? FOR_PEOPLE : [])]
+  if (point)
+    columns.push({
+      heading: 'Recovery Point Age',
+      key: 'recovery_point',
+      value: () => point,
+      text: () => ageText(point),
+    })
   if (catchUp)
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
   if (cutover) columns.push({ heading: 'Cutover', key: 'cutover', value: () => cutover, text: () => cutover.message })

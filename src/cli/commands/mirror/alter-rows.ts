@@ -6,6 +6,7 @@ import { type Column, printRows, printText, printWarnings } from '../../output.t
 import { byteText, counted } from '../../words.ts'
 import { dryRunWarnings } from '../mirror-warnings.ts'
 import { printGroupAges } from './group-ages.ts'
+import { printSplitTransactions } from './split-transactions.ts'
 
 export const isRefused = (row: AlterRow): boolean => (row.error_code ?? 0) !== 0
 
@@ -37,6 +38,7 @@ export function printAlterRows(context: CommandContext, result: readonly AlterRo
   printRows(context, result.flatMap(rowsOf), { columns, empty: 'No mirror topic matched.' })
   if (context.format !== 'human') return
   printGroupAges(context, result)
+  printSplitTransactions(context, result)
   for (const note of notesOf(result, isDry)) {
     context.terminal.out('\n')
     printText(context.terminal, note)
@@ -47,9 +49,20 @@ export function printAlterRows(context: CommandContext, result: readonly AlterRo
 /** JSON and YAML have no notes below the table, so each row carries its topic's findings, if there are any. */
 function topicColumns(results: readonly AlterRow[]): Column<Row>[] {
   const byTopic = new Map(results.map(result => [result.mirror_topic_name, result]))
-  return (['group_offsets', 'warnings', 'health_reasons'] as const)
+  const lists = (['group_offsets', 'warnings', 'health_reasons'] as const)
     .filter(key => results.some(result => (result[key]?.length ?? 0) > 0))
-    .map(key => ({ heading: key, key, value: row => byTopic.get(row.topic)?.[key] ?? [] }))
+    .map((key): Column<Row> => ({ heading: key, key, value: row => byTopic.get(row.topic)?.[key] ?? [] }))
+  // Each row gets a copy, because YAML would print a shared object as an alias.
+  const objects = (['recovery_point', 'split_transactions'] as const)
+    .filter(key => results.some(result => result[key]))
+    .map(
+      (key): Column<Row> => ({
+        heading: key,
+        key,
+        value: row => structuredClone(byTopic.get(row.topic)?.[key] ?? null),
+      }),
+    )
+  return [...lists, ...objects]
 }
 
 /** What holds for the topics as a whole. */

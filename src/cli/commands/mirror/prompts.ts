@@ -18,6 +18,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
   const mirrors = rows.filter(row => row.partitions.length > 0)
   const others = rows.length - mirrors.length
   const ageMs = rows.flatMap(row => row.group_offsets ?? []).reduce((max, group) => Math.max(max, group.age_ms ?? 0), 0)
+  const repeats = sum(rows.flatMap(row => row.group_offsets ?? []).map(group => group.repeated_records ?? 0))
   const transactions = sum(mirrors.map(row => row.open_transactions))
   return [
     mirrors.length > 0 &&
@@ -25,6 +26,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
     mirrors.length > 0 && `At the last known lag, ${lagText(mirrors)} of the source will be missing here.`,
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
     ageMs > 0 && `Group offsets are up to ${timeText(ageMs)} old.`,
+    repeats > 0 && `Groups will repeat ${counted(repeats, 'record')} that they had committed.`,
     transactions > 0 && `${counted(transactions, 'open transaction')} will be aborted.`,
     !keepRetention && retentionText(mirrors),
   ]

@@ -47,6 +47,8 @@ const BATCH_BYTES_DEFAULT = 1_048_588
 const SMALL_BATCHES_MIN = 32
 /** How long a marker that holds the log start offset back is not checked again. */
 const HELD_BACK_MS = 30_000
+/** Markers are much slower than fillers, so a mirror that skipped more with them would be overtaken again. */
+const SKIPPED_MARKERS_MAX = 100_000
 const GZIP_FALLBACK = "the destination refuses the source's compression type, so batches are recompressed with gzip"
 
 type Signal = AbortSignal | undefined
@@ -134,6 +136,10 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   async assertMaySkip(): Promise<void> {
     await this.#supervised(() => this.#assertFillersAccepted())
+  }
+
+  mayLeaveGap(offsets: number): boolean {
+    return offsets <= SKIPPED_MARKERS_MAX && this.#options.fillPolicy(this.#cursor.log.topicId).gaps !== 'none'
   }
 
   onFollowing(): Promise<void> {

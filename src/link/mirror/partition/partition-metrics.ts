@@ -10,6 +10,7 @@ import { boundedLagMs, LagClock } from './lag-clock.ts'
 import { minIsrProblem, readableEnd } from './min-isr.ts'
 import { ReplicationClock } from './replication-clock.ts'
 import { type ForwardedProducerTest, TrafficMeter } from './traffic-meter.ts'
+import { TransactionalWriters } from './transactional-writers.ts'
 
 /** The incidents that metrics count. */
 export const incidentKinds = [
@@ -65,6 +66,7 @@ export class PartitionMetrics {
   readonly partition: number
   readonly lag: LagClock
   readonly traffic = new TrafficMeter()
+  readonly writers = new TransactionalWriters()
   mirroredBytes = 0
   mirroredBatches = 0
   /** The log end offset after the last fetch response, or -1 if there was none. */
@@ -79,6 +81,7 @@ export class PartitionMetrics {
   isAuditing = false
   /** The source offset that the comparison is reading. */
   auditOffset: number | undefined
+  trailsLogStart = false
   transientErrorsSeen = 0
   #transientError: string | undefined
   /** True from the first fetch response until fetching stops. */
@@ -213,6 +216,7 @@ export class PartitionMetrics {
   onFetchStopped(atMs: number): void {
     this.#assumeCaughtUpUntil(atMs)
     this.#isFetching = false
+    this.trailsLogStart = false
     this.silentSinceMs = undefined
     this.traffic.reset()
   }
@@ -320,7 +324,7 @@ export class PartitionMetrics {
   }
 
   /** The report for other nodes. */
-  report(topicId: Uuid, atMs: number): PartitionReport {
+  report(topicId: Uuid, atMs: number, { withWriters = false } = {}): PartitionReport {
     const log = this.logState()
     return {
       topicId,
@@ -333,6 +337,8 @@ export class PartitionMetrics {
       sourceLastStableOffset: this.#lastStableOffset ?? null,
       mirroredBatches: this.mirroredBatches,
       lastFetchTimeMs: this.lastFetchTimeMs ?? null,
+      ...(this.trailsLogStart && { trailsLogStart: true }),
+      ...(withWriters && { recentWriters: this.writers.report() }),
     }
   }
 }

@@ -8,6 +8,11 @@ import { SerialQueue } from '../../../core/serial-queue.ts'
 import { beginLog, type FetchSink, type MirrorLog, type SourceFetcher } from '../../ports/index.ts'
 import type { PartitionMetrics } from './partition-metrics.ts'
 
+export interface PipelineSink extends FetchSink {
+  readonly ended: boolean
+  releaseLogStart(): Promise<unknown> | undefined
+}
+
 export interface PartitionPipelineOptions {
   readonly sourceTopic: string
   /** Where an empty log begins. */
@@ -15,7 +20,7 @@ export interface PartitionPipelineOptions {
   readonly metrics: PartitionMetrics
   readonly fetcher: SourceFetcher
   readonly openLog: () => Promise<MirrorLog>
-  readonly sink: (log: MirrorLog, signal: AbortSignal) => FetchSink & { readonly ended: boolean }
+  readonly sink: (log: MirrorLog, signal: AbortSignal) => PipelineSink
   /** Describes how the log differs from the source from an offset on. */
   readonly compareTail: (log: MirrorLog, fromOffset: number, signal: AbortSignal) => Promise<string | undefined>
   readonly sourceTimestampAt: (offset: number, signal: AbortSignal) => Promise<number>
@@ -31,7 +36,7 @@ export class PartitionPipeline {
   /** Aborted by `stop`, and replaced by the next `start`. */
   #abort: AbortController | undefined
   #fetching = false
-  #sink: { readonly ended: boolean } | undefined
+  #sink: PipelineSink | undefined
   #log: MirrorLog | undefined
   #restarting = false
 
@@ -63,6 +68,11 @@ export class PartitionPipeline {
     })
     this.start()
     return true
+  }
+
+  /** Lets the log start offset stop trailing, until the next start. Undefined if there is nothing to delete. */
+  releaseLogStart(): Promise<unknown> | undefined {
+    return this.isWanted ? this.#sink?.releaseLogStart() : undefined
   }
 
   /** After it resolves nothing is fetched or appended any more. */

@@ -33,6 +33,7 @@ export interface VerifiedBatches {
   readonly nextOffset: number
   /** Some offset below `nextOffset` has no record, between two batches or inside one. */
   readonly hasGaps: boolean
+  readonly hasTransactions: boolean
   /** Source epochs that begin in the prefix. */
   readonly newEpochs: readonly EpochRange[]
   /** The first batch after the prefix and why it is refused. */
@@ -49,11 +50,13 @@ export function verifyBatches(records: Buffer, context: VerifyContext): Verified
   let bytes = 0
   let batches = 0
   let hasGaps = false
+  let hasTransactions = false
   const result = (refusal?: BatchRefusal): VerifiedBatches => ({
     bytes,
     batches,
     nextOffset,
     hasGaps,
+    hasTransactions,
     newEpochs,
     refusal,
   })
@@ -73,6 +76,7 @@ export function verifyBatches(records: Buffer, context: VerifyContext): Verified
         epoch = leaderEpoch
       }
       hasGaps ||= cursor.recordCount <= cursor.lastOffset - Math.min(nextOffset, cursor.baseOffset)
+      hasTransactions ||= cursor.isTransactional
       nextOffset = cursor.lastOffset + 1
       bytes += cursor.sizeBytes
       batches++

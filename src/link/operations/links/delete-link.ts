@@ -13,13 +13,14 @@ import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
-import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey } from '../../state/records/state-key.ts'
+import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey, recoveryKey } from '../../state/records/state-key.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
-import { assertStoppable, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
+import { assertStoppable, type FailoverOptions, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
+import { planRecovery } from '../stop/plan-recovery.ts'
 import { deletionWarnings, endRetryWindows, isInRetryWindow } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
@@ -150,10 +151,11 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     .toArray())
     await context.operations.run(topicNameQueue(creation.mirrorTopic), () => finishMirrorCreation(context, creation))
   const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
-  const phases = new Phases(context.clock)
+  const plan = await planRecovery(context, linkId, { topics: running.map(({ mirrorTopic }) => mirrorTopic) })
+  const options = { alone: true, phases: new Phases(context.clock), recovery: plan?.choice }
   // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
   const ofStops = await warningsByTopic(running, ({ mirrorTopic }) =>
-    ensureStopped(context, { linkId, mirrorTopic }, phases),
+    ensureStopped(context, { linkId, mirrorTopic }, options),
   )
   const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
   await context.operations.run(linkQueue(linkId), async () => {
@@ -171,9 +173,9 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
 }
 
 /** Resolves to warnings. Also succeeds if another request has stopped the mirror, or its topic was deleted. */
-async function ensureStopped(context: Context, id: MirrorId, phases: Phases): Promise<readonly string[]> {
+async function ensureStopped(context: Context, id: MirrorId, options: FailoverOptions): Promise<readonly string[]> {
   try {
-    return (await failOverMirror(context, id, { alone: true, phases })).warnings ?? []
+    return (await failOverMirror(context, id, options)).warnings ?? []
   } catch (error) {
     const record = context.desired.mirror(id.linkId, id.mirrorTopic)
     if (record !== undefined && record.state !== 'STOPPED') throw error
@@ -218,5 +220,6 @@ function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[
   const mirrors = context.desired.mirrorsOf(linkId).map(({ mirrorTopic }) => tombstone(mirrorKey(linkId, mirrorTopic)))
   const groups = context.desired.groupsWrittenBy(linkId).map(group => tombstone(groupOffsetsKey(linkId, group)))
   const acls = context.desired.ownedAcls(linkId).map(acl => tombstone(ownedAclKey(linkId, aclText(acl))))
-  return [...mirrors, ...groups, ...acls, tombstone(linkKey(linkId))]
+  const recovery = context.desired.recovery(linkId) ? [tombstone(recoveryKey(linkId))] : []
+  return [...mirrors, ...groups, ...acls, ...recovery, tombstone(linkKey(linkId))]
 }

@@ -13,11 +13,14 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { NO_TAKEOVER, supportsAction } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { RecoveryChoice } from '../../state/records/mirror-record.ts'
 import { eventOfAction } from '../../state/records/mirror-topic-state.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
+import { planRecovery } from '../stop/plan-recovery.ts'
+import { reportRecovery, suggestProgressTopics } from '../stop/recovery-report.ts'
 import { schemasAtFailover, schemasAtPromote } from '../stop/schema-reports.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
@@ -48,6 +51,7 @@ export async function alterMirrors(
   lagsOf: (id: MirrorId) => readonly MirrorLagView[],
 ): Promise<AlterMirrorRow[]> {
   const link = requireLink(context, request.link)
+  if (request.useRecoveryPoint && request.useLatestOffsets) throw linkError('FAILOVER_OPTIONS_CONFLICT', {})
   const { selection } = request
   const work = supportsAction(context.destination, request.action) ? actions[request.action] : unsupported
   const more = work.moreTopics ? await work.moreTopics(context, link) : []
@@ -59,11 +63,11 @@ export async function alterMirrors(
   fits?.catch(() => {})
   const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
   const guardGroups = groupGuard(context, link.linkId, { topics, together: request.together === true })
-  const plan = { ...request, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits }
   // Only the response waits for these checks, never the action.
   const omitted = work.findOmitted?.(context, link, topics)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
-  const report = await work.prepare?.(context, link, { ...request, topics })
+  const { report, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
+  const plan = { ...request, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits, recovery }
   // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
   const early = request.isPoll ? work.ofAll?.(context, link.linkId, topics) : undefined
   const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
@@ -93,6 +97,13 @@ interface Plan extends AlterMirrorsRequest {
   readonly guardGroups: GroupGuard
   /** Rejects if any topic of a `together` request cannot take the action. */
   readonly fits: Promise<void> | undefined
+  readonly recovery: RecoveryChoice | undefined
+}
+
+interface Preparation {
+  /** Adds what was found to the row of one topic. */
+  readonly report: (row: AlterMirrorRow) => AlterMirrorRow
+  readonly recovery?: RecoveryChoice | undefined
 }
 
 type Work = (context: OperationContext, id: MirrorId, plan: Plan) => Promise<ActionResult>
@@ -137,7 +148,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     run: promoteMirror,
     preview: previewPromote,
     assertAll: assertAllPromotable,
-    prepare: schemasAtPromote,
+    prepare: async (...given) => ({ report: await schemasAtPromote(...given) }),
     ofAll: reportGroups,
     pollsTopics: true,
   },
@@ -172,18 +183,25 @@ const refuse: Work = async (_context, { mirrorTopic: topic }, { action }) => {
 
 const unsupported: ActionWork = { run: refuse, preview: refuse, needsNoController: true }
 
-/** Reads from the source what a failover would otherwise lose. Resolves to a function that adds the report to a row. */
+/** Reads from the source what a failover would otherwise lose. Then chooses the recovery point. */
 async function prepareFailover(
   context: OperationContext,
   link: LinkRecord,
   { topics, ...request }: AlterMirrorsRequest & { readonly topics: readonly string[] },
-): ReturnType<typeof syncOffsetsForFailover> {
+): Promise<Preparation> {
   const withSchemas = schemasAtFailover(context, link.linkId)
-  const [report] = await Promise.all([
+  const [{ report, previews }] = await Promise.all([
     (request.validateOnly ? previewOffsetsForFailover : syncOffsetsForFailover)(context, link, topics),
     !keepsRetention(context, link, request) && readSourceRetention(context, link, topics),
   ])
-  return row => withSchemas(report(row))
+  const plan = await planRecovery(context, link.linkId, { ...request, topics, previews })
+  const reports = [
+    report,
+    plan && (await reportRecovery(context, link.linkId, plan)),
+    request.validateOnly ? suggestProgressTopics(context, link.linkId) : undefined,
+    withSchemas,
+  ]
+  return { report: first => reports.reduce((row, next) => next?.(row) ?? row, first), recovery: plan?.choice }
 }
 
 /** The local topics that the peer has mirrored, according to its last read status. They may have no record here. */

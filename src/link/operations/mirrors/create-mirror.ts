@@ -8,6 +8,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
+import { progressTopicHint } from '../../config/recovery-configs.ts'
 import {
   type CreateTopicFailure,
   type DestinationTopic,
@@ -68,9 +69,11 @@ export async function createMirror(
     const { configs } = runtime
     const plan = await planMirror(context, { link, configs, source, status, mirrorTopic }, subject.request)
     const previewed = await previewMirror(context, { link, source }, plan.creation, options)
-    if (options.validateOnly) return [...previewed, ...plan.warnings, ...(await tryCreation(context, plan.creation))]
+    const hint = progressTopicHint(configs, subject.request.sourceTopicName)
+    const found = [...previewed, ...plan.warnings, ...(hint === undefined ? [] : [hint])]
+    if (options.validateOnly) return [...found, ...(await tryCreation(context, plan.creation))]
     await createPlanned(context, plan)
-    return [...previewed, ...plan.warnings]
+    return found
   })
   // Reconcile outside the queue. A link that reconnects waits for its tasks, and a task may wait for this queue.
   if (!options.validateOnly) await context.reconcile()

@@ -10,10 +10,16 @@ import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { MirrorLogConflict } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
-import { forwardingKeyOf, type MirrorRecord, type StopPointRecord } from '../../state/records/mirror-record.ts'
+import {
+  forwardingKeyOf,
+  type MirrorRecord,
+  type RecoveryChoice,
+  type StopPointRecord,
+} from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../state/transition.ts'
 import { previewHandOver } from '../../tasks/promotion/hand-over-preview.ts'
+import { splitTransactionsOf } from '../../views/recovery-view.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
 import { ownPartitions, type StopContext, stopMirror, stopPointsOf } from '../stop/stop-mirror.ts'
@@ -27,6 +33,7 @@ const leaderChangeMs = 3000
 
 export interface FailoverOptions extends MirrorActionOptions<'failover'> {
   readonly phases: Phases
+  readonly recovery?: RecoveryChoice | undefined
   /** Do not contact the peer about a reverse in progress, because the link is being deleted. */
   readonly alone?: boolean
 }
@@ -51,7 +58,8 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   if (unchecked !== undefined) notes.push(unchecked)
   const result = await context.operations.run(mirrorQueue(id), () =>
     options.phases.run(async phase => {
-      const { topicId } = await accept(context, id, { keeps: keepsRetention(context, id, options), takeOver })
+      const keeps = keepsRetention(context, id, options)
+      const { topicId } = await accept(context, id, { keeps, takeOver, recovery: options.recovery })
       return continueStop(context, { ...id, topicId }, phase)
     }),
   )
@@ -154,7 +162,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
   }
   if (!options.acceptFillers) await assertStoppable(context, record)
   const takeOver = await awaitClosedSource(context, id, 0)
-  const { partitions, warnings = [], ...ends } = await previewLogs(context, record)
+  const { partitions, warnings = [], ...ends } = await previewLogs(context, record, options)
   const handoverPreview = await previewHandOver(context, record, 'failover')
   const preview = {
     ...ends,
@@ -167,14 +175,18 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
 }
 
 /** Where the logs would end. An unreachable leader does not block a failover, so it causes only a warning. */
-async function previewLogs(context: Context, record: MirrorRecord): Promise<ActionResult> {
+async function previewLogs(
+  context: Context,
+  record: MirrorRecord,
+  { recovery }: FailoverOptions,
+): Promise<ActionResult> {
   try {
     const { logs, warnings } = await context.destination.handOver.previewLogs(
       record.topicId,
       ownPartitions(context, record),
       forwardingKeyOf(record),
     )
-    const points = await stopPointsOf(context, record, logs)
+    const points = await stopPointsOf(context, record, logs, { recovery })
     const endOffsets: number[] = []
     for (const [index, { partition, log, markers }] of logs.entries())
       endOffsets[partition] = Math.max(points[index]?.stopOffset ?? 0, log.state().logEndOffset) + markers
@@ -192,13 +204,19 @@ async function previewLogs(context: Context, record: MirrorRecord): Promise<Acti
 function accept(
   context: Context,
   id: MirrorId,
-  { keeps, takeOver }: { readonly keeps: boolean; readonly takeOver: TakeOver | undefined },
+  { keeps, takeOver, recovery }: Pick<FailoverOptions, 'recovery'> & { keeps: boolean; takeOver: TakeOver | undefined },
 ): Promise<MirrorRecord> {
   return context.changes.update(id, record => {
     assertTransition(context, id, 'failover')
     if (record.stopping) return keeps ? { ...record, stopping: { ...record.stopping, keepsRetention: true } } : record
     const sinceMs = context.clock.nowMs()
-    const stopping = { action: 'failover', sinceMs, keepsRetention: keeps, handOver: undefined } as const
+    const stopping = {
+      action: 'failover',
+      sinceMs,
+      keepsRetention: keeps,
+      handOver: undefined,
+      ...(recovery && { recovery }),
+    } as const
     const accepted = { ...record, stopping, stopPoints: [], reason: 'failover in progress' }
     return takeOver?.mayDiverge
       ? withHistory(accepted, { event: 'fork', reason: takeOver.note, timeMs: sinceMs })
@@ -217,5 +235,6 @@ function resultOf(points: readonly StopPointRecord[], endOffsets: readonly numbe
     })),
     openTransactions: points.reduce((sum, point) => sum + point.openTransactions, 0),
     overlappingProducerIds: [...new Set(points.flatMap(point => point.overlappingProducerIds))].map(Number),
+    ...splitTransactionsOf(points),
   }
 }

@@ -1,16 +1,22 @@
 /**
- * Clamps the synced group offsets of a stopping mirror to its log end. The log may have lost records to a machine crash
- * or a truncation since the sync, and a group beyond the end would skip new records.
+ * Lowers the synced group offsets of a stopping mirror to its log end, and in a failover to the recovery point. The log
+ * may have lost records to a machine crash or a truncation since the sync, and a group beyond the end would skip new
+ * records.
  */
+import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
+import type { GroupOffset } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { retryUntil } from '../../state/deadline.ts'
+import { rewindTarget } from '../../state/earlier-commits.ts'
+import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
-import { clampedOffset, placeText, recordOf } from '../../tasks/groups/plan-group.ts'
+import { placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
 type Context = Pick<
   OperationContext,
@@ -20,62 +26,108 @@ type Context = Pick<
 /** The longest time for which failing clamps delay a stop, for all groups together. */
 const retryDeadlineMs = 5000
 
-interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic'> {
+interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic' | 'topicId'> {
   /** Index = partition; -1 = unknown. */
   readonly endOffsets: readonly number[]
+  /** The recovery point to which the groups return. */
+  readonly pointMs: number | undefined
 }
 
 /**
- * Clamps each synced group once for all these mirrors of one link. A mirror waits only for its own groups. A group that
- * keeps failing is logged and does not block the stop.
+ * Writes each synced group once for all these mirrors of one link, and resolves to each mirror's warnings. A mirror
+ * waits only for its own groups. A group that keeps failing does not block the stop.
  */
 export async function clampGroupOffsets(
   context: Context,
   mirrors: readonly StoppedMirror[],
-): Promise<Promise<unknown>[]> {
+): Promise<Promise<string[]>[]> {
   const { desired, clock, logger } = context
   const runtime = mirrors[0] && context.runtime(mirrors[0].linkId)
-  if (!runtime?.configs.must('consumer.offset.sync.enable')) return mirrors.map(() => Promise.resolve())
+  if (!runtime?.configs.must('consumer.offset.sync.enable')) return mirrors.map(async () => [])
   const { linkId, configs, groupStates } = runtime
-  const ends = new Map(mirrors.map(({ mirrorTopic, endOffsets }) => [mirrorTopic, endOffsets]))
-  const endOf: Clamp['endOf'] = ({ topic, partition }) => {
-    const end = ends.get(topic)?.[partition] ?? -1
-    return end < 0 ? Number.POSITIVE_INFINITY : end
-  }
+  const limits = new OffsetLimits(context, mirrors)
   const deadline = { clock, untilMs: clock.monotonicMs() + retryDeadlineMs }
-  const clamp = async (group: string, topics: readonly string[]): Promise<void> => {
+  /** Resolves to the group and its error, if it fails. */
+  const clamp = async (group: string, topics: readonly string[]): Promise<string[]> => {
     try {
       const partitions = await retryUntil(deadline, () =>
-        groupStates.turns.run(group, () => clampEither(context, { linkId, group, endOf })),
+        groupStates.turns.run(group, () => clampEither(context, { linkId, group, limits })),
       )
-      if (partitions > 0)
-        logger.warn('group offsets were reset to the log end of a stopped mirror', { group, topics, partitions })
+      if (partitions > 0) logger.info('group offsets were lowered for a stopped mirror', { group, topics, partitions })
+      return []
     } catch (error) {
-      logger.warn('group offsets may be beyond the log end of a stopped mirror', {
-        group,
-        topics,
-        reason: messageOf(error),
-      })
+      const reason = messageOf(error)
+      logger.warn('group offsets could not be lowered for a stopped mirror', { group, topics, reason })
+      return [`${group} (${reason})`]
     }
   }
-  const clamps = new Map(mirrors.map(({ mirrorTopic }): [string, Promise<void>[]] => [mirrorTopic, []]))
+  const clamps = new Map(mirrors.map(({ mirrorTopic }): [string, Promise<string[]>[]] => [mirrorTopic, []]))
   for (const group of desired.groupsWrittenBy(linkId).filter(syncedGroups(configs))) {
     const beyond = desired
       .groupOffsets(linkId, group)
-      .filter(own => Math.max(own.offset, own.previousOffset) > endOf(own))
+      .filter(own => Math.max(own.offset, own.previousOffset) > limits.of(own).offset)
     if (beyond.length === 0) continue
     const topics = [...new Set(beyond.map(({ topic }) => topic))]
     const clamped = clamp(group, topics)
     for (const topic of topics) clamps.get(topic)?.push(clamped)
   }
-  return mirrors.map(({ mirrorTopic }) => Promise.all(clamps.get(mirrorTopic) ?? []))
+  return mirrors.map(async ({ mirrorTopic }) => {
+    const failed = (await Promise.all(clamps.get(mirrorTopic) ?? [])).flat().sort()
+    if (failed.length === 0) return []
+    return [
+      `these groups may skip records, because their offsets could not be lowered: ${listed(failed)}. ` +
+        'Reset them with kafka-consumer-groups before you start them',
+    ]
+  })
+}
+
+/** The highest offset that a group may keep in each partition. */
+class OffsetLimits {
+  readonly #context: Context
+  readonly #mirrors: ReadonlyMap<string, StoppedMirror>
+  readonly #logStarts = new Map<string, Promise<number>>()
+
+  constructor(context: Context, mirrors: readonly StoppedMirror[]) {
+    this.#context = context
+    this.#mirrors = new Map(mirrors.map(mirror => [mirror.mirrorTopic, mirror]))
+  }
+
+  /** The offset is infinite for a partition that is not stopping. */
+  of(own: WrittenOffset): GroupOffset & { readonly isRewind: boolean } {
+    const { topic, partition } = own
+    const { endOffsets, pointMs } = this.#mirrors.get(topic) ?? {}
+    const known = endOffsets?.[partition] ?? -1
+    const end = known < 0 ? Number.POSITIVE_INFINITY : known
+    const target = pointMs === undefined || known < 0 ? undefined : rewindTarget(own, pointMs)
+    return target && target.offset < Math.min(end, own.source?.offset ?? 0)
+      ? { topic, partition, offset: target.offset, metadata: target.metadata ?? '', isRewind: true }
+      : { topic, partition, offset: end, metadata: '', isRewind: false }
+  }
+
+  /** Below the log start offset, a consumer would apply auto.offset.reset, and could skip to the end. */
+  async inLog(own: WrittenOffset): Promise<GroupOffset> {
+    const { isRewind, ...limit } = this.of(own)
+    const start = isRewind ? await this.#logStart(own) : 0
+    return limit.offset >= start ? limit : { ...limit, offset: start, metadata: '' }
+  }
+
+  #logStart({ topic, partition }: WrittenOffset): Promise<number> {
+    const place = placeText({ topic, partition })
+    const read = async (): Promise<number> => {
+      const mirror = this.#mirrors.get(topic)
+      return mirror ? (await this.#context.destination.openLog(mirror.topicId, partition)).state().logStartOffset : 0
+    }
+    const start = this.#logStarts.get(place) ?? read()
+    this.#logStarts.set(place, start)
+    start.catch(() => this.#logStarts.delete(place))
+    return start
+  }
 }
 
 interface Clamp {
   readonly group: string
   readonly linkId: Uuid
-  /** Infinite for a partition that is not to be clamped. */
-  readonly endOf: (place: { readonly topic: string; readonly partition: number }) => number
+  readonly limits: OffsetLimits
 }
 
 /** Tries every group kind. A group has one kind, so the others find no offsets. */
@@ -92,19 +144,21 @@ async function clampEither(context: Context, clamp: Clamp): Promise<number> {
  */
 async function clampGroup(
   { desired, destination, admin, linkChanges }: Context,
-  { linkId, group, endOf, kind }: Clamp & { readonly kind: GroupKind },
+  { linkId, group, limits, kind }: Clamp & { readonly kind: GroupKind },
 ): Promise<number> {
   const written = desired.groupOffsets(linkId, group)
   const ours = new Map(written.map(offset => [placeText(offset), offset]))
   const found = await kind.here(destination, group)
   if (found.kind !== 'offsets') throw new Error(found.message)
-  const writes = found.offsets
-    .filter(here => {
-      const own = ours.get(placeText(here))
-      const isOurs = here.offset === own?.offset || here.offset === own?.previousOffset
-      return isOurs && here.offset > endOf(here)
-    })
-    .map(here => clampedOffset(here, { logStartOffset: 0, highWatermark: endOf(here) }))
+  // Its members own the group's offsets, and the coordinator would refuse the commit.
+  if (found.hasMembers) return 0
+  const lowered = await mapAll(found.offsets, async (here): Promise<GroupOffset[]> => {
+    const own = ours.get(placeText(here))
+    if (!own || (here.offset !== own.offset && here.offset !== own.previousOffset)) return []
+    const limit = await limits.inLog(own)
+    return here.offset > limit.offset ? [limit] : []
+  })
+  const writes = lowered.flat()
   if (writes.length === 0) return 0
   const next = recordOf(writes, { here: found.offsets, written })
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])

@@ -4,10 +4,12 @@
  */
 import { messageOf } from '../../../core/errors.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
+import { takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { SourceError } from '../../ports/index.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
+import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
@@ -34,17 +36,21 @@ const FIRST_RESPONSE_MS = 800
 const SYNC_MS = 3000
 const NAMED_GROUPS_MAX = 10
 
-/** Adds the report on the groups to the row of one topic. */
-type RowReport = (row: AlterMirrorRow) => AlterMirrorRow
+interface FinalSync {
+  /** Adds the report on the groups to the row of one topic. */
+  readonly report: (row: AlterMirrorRow) => AlterMirrorRow
+  /** Only in a dry run: the state records that the sync would write, by group. */
+  readonly previews?: ReadonlyMap<string, readonly WrittenOffset[]>
+}
 
 /** Syncs the offsets of these topics. It must finish before their failover is accepted, which ends all syncs. */
 export async function syncOffsetsForFailover(
   context: Context,
   link: LinkRecord,
   topics: readonly string[],
-): Promise<RowReport> {
+): Promise<FinalSync> {
   const scope = scopeOf(context, link, topics)
-  if (!scope) return row => row
+  if (!scope) return { report: row => row }
   const { mirrors, states, partsOf } = scope
   // This wait would use up the time limits of the sync. The stop needs it anyway.
   if (context.desired.groupsWrittenBy(link.linkId).length > 0) await context.undisturbed()
@@ -63,7 +69,7 @@ export async function syncOffsetsForFailover(
     return isMissed ? { ...view, state: 'STALE', reason: 'the final sync did not cover this offset' } : view
   })
   const byTopic = viewsByTopic(views, mirrors)
-  return row => {
+  const report: FinalSync['report'] = row => {
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = summarize(ofTopic, row)
@@ -73,6 +79,7 @@ export async function syncOffsetsForFailover(
     ]
     return withGroups(row, groups, warnings)
   }
+  return { report }
 }
 
 /** Reports the current state of the groups, within the same time limits. It commits nothing. */
@@ -80,9 +87,9 @@ export async function previewOffsetsForFailover(
   context: Context,
   link: LinkRecord,
   topics: readonly string[],
-): Promise<RowReport> {
+): Promise<FinalSync> {
   const scope = scopeOf(context, link, topics)
-  if (!scope) return row => row
+  if (!scope) return { report: row => row, previews: new Map() }
   const compared: GroupComparison[] = []
   const [problem] = await Promise.all([
     whileSourceResponds(context, scope, async parts => {
@@ -93,7 +100,7 @@ export async function previewOffsetsForFailover(
     checkGroupOffsets(context, link.linkId),
   ])
   const byTopic = viewsByTopic(groupOffsetViews(context, link.name), scope.mirrors)
-  return row => {
+  const report: FinalSync['report'] = row => {
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = new Map(summarize(ofTopic, row).map(summary => [summary.group, summary]))
@@ -118,6 +125,7 @@ export async function previewOffsetsForFailover(
       [`A final offset sync is not possible now (${problem}). ${REPROCESSING}`],
     )
   }
+  return { report, previews: new Map(compared.flatMap(({ records = [] }) => [...records])) }
 }
 
 const REPROCESSING =
@@ -130,25 +138,40 @@ function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly stri
   if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
   const partsOf = (signal: AbortSignal) =>
     groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }))
-  return { mirrors, source, states: groupStates, partsOf }
+  return { mirrors, source, configs, states: groupStates, partsOf }
 }
 
-/** Runs `work` for each kind of group within both time limits. Resolves to the first problem, if there is one. */
+/**
+ * Runs `work` for each kind of group within both time limits. Resolves to the first problem, if there is one. A round
+ * begins as soon as the commits are read, so that the mirrors can reach it while they are written.
+ */
 async function whileSourceResponds(
   { clock }: Context,
-  { source, mirrors, partsOf }: NonNullable<ReturnType<typeof scopeOf>>,
+  { source, mirrors, states, configs, partsOf }: NonNullable<ReturnType<typeof scopeOf>>,
   work: (parts: GroupOffsetsParts) => Promise<void>,
 ): Promise<string | undefined> {
   const oneTopic = mirrors.slice(0, 1).map(({ sourceTopic }) => sourceTopic)
+  const names = new Set(mirrors.map(({ mirrorTopic }) => mirrorTopic))
+  const members = states.points
+    .members()
+    .filter(({ mirrorTopic, state }) => names.has(mirrorTopic) || state === 'STOPPED')
+  const rounds: Promise<unknown>[] = []
+  const onRead = (): void => {
+    if (!takesRecoveryPoints(configs)) return
+    const begin = (signal: AbortSignal) => states.points.begin(members, { source, signal })
+    rounds.push(withDeadline(clock, FIRST_RESPONSE_MS, begin).catch(() => {}))
+  }
   try {
     return await withDeadline(clock, SYNC_MS, async signal => {
       await withDeadline(clock, FIRST_RESPONSE_MS, probe => source.describeTopics(oneTopic, probe).catch(unlessRefusal))
-      const results = await Promise.allSettled(partsOf(signal).map(work))
+      const results = await Promise.allSettled(partsOf(signal).map(parts => work({ ...parts, onRead })))
       const failed = results.find(result => result.status === 'rejected')
       return failed && messageOf(failed.reason)
     })
   } catch (error) {
     return messageOf(error)
+  } finally {
+    await Promise.all(rounds)
   }
 }
 

@@ -16,12 +16,14 @@ import {
   forwardingKeyOf,
   type HandOverRecord,
   type MirrorRecord,
+  type RecoveryChoice,
   type StopPointRecord,
 } from '../../state/records/mirror-record.ts'
 import { keptDenyWarnings, keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { partitionsToKeep, retryWindowNotice } from './retry-window.ts'
+import { splitWritersOf } from './split-transactions.ts'
 import { protectRetention, retentionAtRisk } from './stop-retention.ts'
 
 export type StopContext = Pick<
@@ -123,9 +125,11 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
 
   await phase.begin('clamp group offsets')
   const endOffsets = startOffsets.map((_, partition) => prepared.endOffsets.get(partition) ?? -1)
-  await phase.once(clampGroupOffsets, context, { ...id, endOffsets })
+  const { recovery } = record.stopping ?? {}
+  const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
+  const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
 
-  const warnings = [...prepared.warnings]
+  const warnings = [...prepared.warnings, ...ofGroups]
   const taken = startOffsets.length - partitions.length
   if (taken > 0)
     warnings.push(
@@ -187,7 +191,9 @@ function overlaps(stopPoints: readonly StopPointRecord[]): string {
 
 /** Stop points recorded before a crash are kept. Nothing was mirrored since, but the log may have gained markers. */
 async function recordStopPoints(context: StopContext, id: MirrorId, logs: readonly FinalLog[]): Promise<void> {
-  const stopPoints = await stopPointsOf(context, context.changes.current(id), logs)
+  const current = context.changes.current(id)
+  const { action, recovery } = current.stopping ?? {}
+  const stopPoints = await stopPointsOf(context, current, logs, action === 'failover' ? { recovery } : undefined)
   await context.changes.update(id, record => (record.stopPoints.length > 0 ? record : { ...record, stopPoints }))
 }
 
@@ -196,6 +202,7 @@ export function stopPointsOf(
   context: StopContext,
   record: MirrorRecord,
   logs: readonly FinalLog[],
+  failover?: { readonly recovery: RecoveryChoice | undefined },
 ): Promise<StopPointRecord[]> {
   const disturbed = new Set(disturbedPartitions(record))
   return mapAll(logs, async final => {
@@ -203,7 +210,10 @@ export function stopPointsOf(
     const foreignOffset = disturbed.has(final.partition)
       ? await firstForeignOffset(context.desired, record, final).catch(() => undefined)
       : undefined
-    const report = partitionReportOf(context, record, final.partition)
-    return stopPointOf(context, record, { ...final, foreignOffset, report })
+    const report = partitionReportOf(context, record, final.partition, { withWriters: failover !== undefined })
+    const point = stopPointOf(context, record, { ...final, foreignOffset, report })
+    if (!failover) return point
+    const of = { log: final.log, report, pointMs: failover.recovery?.pointMs, partitions: logs.length }
+    return { ...point, ...splitWritersOf({ ...of, stopOffset: point.stopOffset }) }
   })
 }

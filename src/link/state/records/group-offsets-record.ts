@@ -6,11 +6,16 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { array, bool, int32, int64, string, struct } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 
-/** The source's commit behind a written offset. With it the link can maintain the offset while the source is down. */
-export interface StoredCommit {
+export interface DatedCommit {
   readonly offset: number
   /** Null if it was too long to store. */
   readonly metadata: string | null
+  /** When the link first read this offset, in the order of `RecoveryPoints.stamp`. 0 before release 0.4.0. */
+  readonly sinceMs: number
+}
+
+/** The source's commit behind a written offset. With it the link can maintain the offset while the source is down. */
+export interface StoredCommit extends DatedCommit {
   /** When it was read from the source. */
   readonly timeMs: number
   readonly isShare: boolean
@@ -25,6 +30,8 @@ export interface WrittenOffset {
   readonly previousOffset: number
   /** Absent if the offset was adopted, or the source no longer has one. */
   readonly source?: StoredCommit | undefined
+  /** The commits before `source` that a recovery point may need, oldest first. */
+  readonly earlier?: readonly DatedCommit[] | undefined
 }
 
 export interface GroupOffsetsRecord {
@@ -52,9 +59,18 @@ const table = message({
             previousOffset: int64(),
             // One element or none.
             source: array(
-              struct({ offset: int64(), metadata: string({ nullable: '0+' }), timeMs: int64(), isShare: bool() }),
+              struct({
+                offset: int64(),
+                metadata: string({ nullable: '0+' }),
+                timeMs: int64(),
+                isShare: bool(),
+                sinceMs: int64({ tag: 0 }),
+              }),
               { tag: 0 },
             ),
+            earlier: array(struct({ offset: int64(), metadata: string({ nullable: '0+' }), sinceMs: int64() }), {
+              tag: 1,
+            }),
           }),
         ),
       }),
@@ -62,14 +78,29 @@ const table = message({
   },
 })
 
+interface EncodedCommit {
+  readonly offset: bigint
+  readonly metadata: string | null
+  readonly sinceMs: bigint
+}
+
+const encodedCommit = ({ offset, metadata, sinceMs }: DatedCommit): EncodedCommit => {
+  return { offset: BigInt(offset), metadata, sinceMs: BigInt(sinceMs) }
+}
+
+const decodedCommit = ({ offset, metadata, sinceMs }: EncodedCommit): DatedCommit => {
+  return { offset: Number(offset), metadata, sinceMs: Number(sinceMs) }
+}
+
 export function encodeGroupOffsets({ written }: GroupOffsetsRecord): Buffer {
   const topics = [...Map.groupBy(written, ({ topic }) => topic)].map(([topic, partitions]) => ({
     topic,
-    partitions: partitions.map(({ partition, offset, previousOffset, source }) => ({
+    partitions: partitions.map(({ partition, offset, previousOffset, source, earlier = [] }) => ({
       partition,
       offset: BigInt(offset),
       previousOffset: BigInt(previousOffset),
-      source: source ? [{ ...source, offset: BigInt(source.offset), timeMs: BigInt(source.timeMs) }] : [],
+      source: source ? [{ ...source, ...encodedCommit(source), timeMs: BigInt(source.timeMs) }] : [],
+      earlier: earlier.map(encodedCommit),
     })),
   }))
   return table.encode({ topics }, groupOffsetsVersion)
@@ -79,12 +110,13 @@ export function encodeGroupOffsets({ written }: GroupOffsetsRecord): Buffer {
 export function decodeGroupOffsets(body: Buffer, key: { linkId: Uuid; group: string }): GroupOffsetsRecord {
   const { topics } = table.decode(body, groupOffsetsVersion)
   const written = topics.flatMap(({ topic, partitions }) =>
-    partitions.map(({ partition, offset, previousOffset, source: [source] }) => ({
+    partitions.map(({ partition, offset, previousOffset, source: [source], earlier }) => ({
       topic,
       partition,
       offset: Number(offset),
       previousOffset: Number(previousOffset),
-      ...(source && { source: { ...source, offset: Number(source.offset), timeMs: Number(source.timeMs) } }),
+      ...(source && { source: { ...source, ...decodedCommit(source), timeMs: Number(source.timeMs) } }),
+      ...(earlier.length > 0 && { earlier: earlier.map(decodedCommit) }),
     })),
   )
   return { ...key, written }

@@ -41,6 +41,10 @@ const table = message({
         openTransactions: int32(),
         overlappingProducerIds: list(int64, { versions: '2+' }),
         ofSource: bool({ tag: 0 }),
+        splitWriters: array(struct({ producerId: int64(), lastOffset: float64(), abortedOffset: float64() }), {
+          tag: 1,
+        }),
+        hasUnknownWriters: bool({ tag: 2 }),
       }),
     ),
     history: array(struct({ state: string(), event: string(), reason: string(), timeMs: int64() })),
@@ -90,6 +94,7 @@ const table = message({
     promoteHolds: array(struct({ isHeld: bool(), sinceMs: float64() }), { tag: 2 }),
     retryWindows: array(struct({ plan: string(), sinceMs: float64() }), { tag: 3 }),
     convertedMs: list(int64, { tag: 4 }),
+    stoppingRecoveries: array(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
   },
 })
 
@@ -122,6 +127,8 @@ export function encodeMirrorRecord(record: MirrorRecord): Buffer {
         openTransactions: point.openTransactions,
         overlappingProducerIds: [...point.overlappingProducerIds],
         ofSource: point.ofSource,
+        splitWriters: [...(point.splitWriters ?? [])],
+        hasUnknownWriters: point.hasUnknownWriters ?? false,
       })),
       history: record.history.map(change => ({ ...change, timeMs: BigInt(change.timeMs) })),
       together: [...record.together],
@@ -135,6 +142,7 @@ export function encodeMirrorRecord(record: MirrorRecord): Buffer {
       promoteHolds: record.promoteHold ? [record.promoteHold] : [],
       retryWindows: record.retryWindow ? [record.retryWindow] : [],
       convertedMs: record.convertedMs === undefined ? [] : [BigInt(record.convertedMs)],
+      stoppingRecoveries: record.stopping?.recovery ? [record.stopping.recovery] : [],
     },
     mirrorRecordVersion,
   )
@@ -176,6 +184,8 @@ export function decodeMirrorRecord(
       openTransactions: point.openTransactions,
       overlappingProducerIds: point.overlappingProducerIds,
       ofSource: point.ofSource,
+      ...(point.splitWriters.length > 0 && { splitWriters: point.splitWriters }),
+      ...(point.hasUnknownWriters && { hasUnknownWriters: true as const }),
     })),
     history: value.history.map(change => ({
       ...change,
@@ -254,7 +264,11 @@ function stopping(value: Infer<typeof table>): MirrorRecord['stopping'] {
   if (action === null) return undefined
   if (action !== 'failover' && action !== 'promote') throw new RangeError(`unknown stop action ${action}`)
   const [handOver] = value.handOver.map(of => ({ ...of, endOffsets: of.endOffsets.map(Number) }))
-  return { action, sinceMs: Number(value.stoppingSinceMs), keepsRetention: value.stoppingKeepsRetention, handOver }
+  const {
+    stoppingKeepsRetention: keepsRetention,
+    stoppingRecoveries: [recovery],
+  } = value
+  return { action, sinceMs: Number(value.stoppingSinceMs), keepsRetention, handOver, ...(recovery && { recovery }) }
 }
 
 function storedState(text: string): MirrorState {

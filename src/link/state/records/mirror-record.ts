@@ -32,6 +32,23 @@ export interface StopPointRecord {
    * so this offset does not prove that both clusters have the records below it.
    */
   readonly ofSource: boolean
+  /** The producers whose transactions a failover may have split. */
+  readonly splitWriters?: readonly SplitWriter[]
+  /** `splitWriters` may be incomplete. */
+  readonly hasUnknownWriters?: true
+}
+
+/** A transactional producer in one partition. An offset is -1 if it is unknown, or no transaction was open. */
+export interface SplitWriter {
+  readonly producerId: bigint
+  readonly lastOffset: number
+  readonly abortedOffset: number
+}
+
+/** The recovery point of the topics of a failover, and whether their groups return to it. */
+export interface RecoveryChoice {
+  readonly pointMs: number
+  readonly rewinds: boolean
 }
 
 /** One entry of the history, newest last. */
@@ -54,6 +71,7 @@ export interface StoppingRecord {
   readonly sinceMs: number
   /** True if the stop sets retention to unlimited, so that the topic's own retention deletes nothing. */
   readonly keepsRetention: boolean
+  readonly recovery?: RecoveryChoice
   /**
    * Set once the logs are ready for clients. Clients may be writing from then on, so the coordinator must not repeat
    * the earlier steps, which append to the logs.

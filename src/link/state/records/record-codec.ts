@@ -19,6 +19,7 @@ import {
 import type { MirrorRecord } from './mirror-record.ts'
 import { decodeMirrorRecord, encodeMirrorRecord, mirrorRecordVersion } from './mirror-record-codec.ts'
 import { decodeOwnedAcl, encodeOwnedAcl, type OwnedAclRecord, ownedAclVersion } from './owned-acl-record.ts'
+import { decodeRecovery, encodeRecovery, type RecoveryRecord, recoveryVersion } from './recovery-record.ts'
 import { decodeReservedIds, encodeReservedIds, reservedIdsVersion } from './reserved-ids-record.ts'
 import {
   decodeSourceEpochs,
@@ -35,6 +36,7 @@ import {
   mirrorKey,
   ownedAclKey,
   recordKinds,
+  recoveryKey,
   reservedIdsKey,
   type StateKey,
   sourceEpochsKey,
@@ -45,6 +47,7 @@ export type StateChangeRecord =
   /** `keyId` identifies the key that encrypts the cluster's secrets. Undefined if the coordinator recorded none. */
   | { readonly kind: 'coordinator'; readonly keyId: string | undefined }
   | { readonly kind: 'reserved-ids'; readonly ranges: readonly IdRange[] }
+  | { readonly kind: 'recovery'; readonly record: RecoveryRecord }
   | { readonly kind: 'link'; readonly record: LinkRecord }
   | { readonly kind: 'mirror'; readonly record: MirrorRecord }
   | { readonly kind: 'mirror-creation'; readonly record: MirrorCreationRecord }
@@ -92,6 +95,9 @@ export const coordinatorStateRecord = (keyId?: string): StateRecord =>
 export const reservedIdsStateRecord = (ranges: readonly IdRange[]): StateRecord =>
   record(reservedIdsKey, reservedIdsVersion, encodeReservedIds(ranges))
 
+export const recoveryStateRecord = (recovery: RecoveryRecord): StateRecord =>
+  record(recoveryKey(recovery.linkId), recoveryVersion, encodeRecovery(recovery))
+
 export const tombstone = (key: StateKey): StateRecord => ({ key: encodeStateKey(key), value: null })
 
 /** Never throws: an unreadable record is returned with its key. */
@@ -130,6 +136,7 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
       return { kind: 'owned-acl', record: decodeOwnedAcl(body, key.scope) }
     default:
       if (key.name === reservedIdsKey.name) return { kind: 'reserved-ids', ranges: decodeReservedIds(body) }
+      if (key.name === recoveryKey(key.scope).name) return { kind: 'recovery', record: decodeRecovery(body, key.scope) }
       return { kind: 'coordinator', keyId: version === 0 ? undefined : body.toString() }
   }
 }

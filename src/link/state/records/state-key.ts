@@ -39,6 +39,8 @@ export const coordinatorKey: StateKey = { kind: recordKinds.coordinator, scope: 
 
 export const reservedIdsKey: StateKey = { ...coordinatorKey, name: 'reserved-producer-ids' }
 
+export const recoveryKey = (linkId: Uuid): StateKey => ({ ...coordinatorKey, scope: linkId, name: 'recovery-points' })
+
 export const linkKey = (linkId: Uuid): StateKey => ({ kind: recordKinds.link, scope: linkId, name: '', partition: -1 })
 
 export const mirrorKey = (linkId: Uuid, mirrorTopic: string): StateKey => ({

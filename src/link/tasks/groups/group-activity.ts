@@ -39,9 +39,10 @@ export const hasMoved = (from: Positions, to: Positions): boolean =>
 export class GroupActivity {
   readonly #groups = new Map<string, History>()
 
-  /** Takes every read of the source's offsets, by source group id. */
-  observe(clock: Clock, offsets: ReadonlyMap<string, readonly GroupOffset[]>): void {
+  /** Takes every read of the source's offsets, by source group id. Returns true if a group is new or has committed. */
+  observe(clock: Clock, offsets: ReadonlyMap<string, readonly GroupOffset[]>): boolean {
     const nowMs = clock.monotonicMs()
+    let hasChanged = false
     for (const [groupId, committed] of offsets) {
       const positions = positionsOf(committed)
       const last = this.#groups.get(groupId)
@@ -51,9 +52,11 @@ export class GroupActivity {
         const isDated = last !== undefined && nowMs - last.readMs <= RECENT_MS
         const before = isDated ? { positions: last.positions, sinceMs: last.sinceMs } : undefined
         this.#groups.set(groupId, { positions, sinceMs: nowMs, readMs: nowMs, before })
+        hasChanged = true
       }
     }
     for (const [groupId, { readMs }] of this.#groups) if (nowMs - readMs > 10 * RECENT_MS) this.#groups.delete(groupId)
+    return hasChanged
   }
 
   /** Whether the group committed a new offset in the minute before its last read. Undefined if it is too new to say. */

@@ -5,6 +5,7 @@
 import { messageOf } from '../../../core/errors.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
+import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { taskErrorOf } from '../sync-task.ts'
@@ -12,7 +13,7 @@ import { kindOf } from './group-kinds.ts'
 import type { GroupOffsetStatus } from './group-sync-states.ts'
 import { inWaves } from './group-waves.ts'
 import { type GroupsToSyncParts, groupsToSync } from './groups-to-sync.ts'
-import { placeText, planGroup, type Rewind, rewindOf } from './plan-group.ts'
+import { placeText, planGroup, type Rewind, recordOf, rewindOf } from './plan-group.ts'
 import { localMirrors, type SyncedTopics } from './synced-topics.ts'
 import { type GroupToSync, type WriteGroupParts, writeGroup } from './write-group.ts'
 
@@ -73,7 +74,9 @@ function release(parts: GroupOffsetsParts, group: string, rows: readonly GroupOf
     const places = new Set(unchanged.map(placeText))
     const before = desired.groupOffsets(linkId, group)
     if (before.some(own => own.source && places.has(placeText(own)))) {
-      const written = before.map(own => (places.has(placeText(own)) ? { ...own, source: undefined } : own))
+      const written = before.map(own =>
+        places.has(placeText(own)) ? { ...own, source: undefined, earlier: undefined } : own,
+      )
       await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written })])
     }
     for (const row of unchanged) states.delete(row)
@@ -94,6 +97,8 @@ export interface GroupsBehind {
 
 export interface GroupComparison {
   readonly byTopic: ReadonlyMap<string, GroupsBehind>
+  /** By group, the state record that a sync would write now. */
+  readonly records?: ReadonlyMap<string, readonly WrittenOffset[]>
   /** Why some groups could not be read at the source. They are in no list. */
   readonly problem: string | undefined
 }
@@ -114,16 +119,18 @@ export async function groupsBehind(
     .map(({ sourceGroup }) => sourceGroup)
     .filter(group => isSelectedFor(filters, group, 'LOCAL_MIRROR'))
   const { groups, errors } = await groupsToSync(parts, localMirrors(parts, mirrors), { sequence: 0, knownGroups })
-  await inWaves(groups, group => compareGroup(parts, group, byTopic))
+  const records = new Map<string, readonly WrittenOffset[]>()
+  await inWaves(groups, async group => void records.set(group.group, await compareGroup(parts, group, byTopic)))
   // No sync runs for a kind that this cluster lacks, so no sync waits for it.
-  return { byTopic, problem: kind.missingHere(destination) === undefined ? errors[0]?.message : undefined }
+  return { byTopic, records, problem: kind.missingHere(destination) === undefined ? errors[0]?.message : undefined }
 }
 
+/** Resolves to the state record that a sync would write. */
 async function compareGroup(
   { kind, destination, desired, linkId, states }: GroupOffsetsParts,
   { group, sourceGroup, wanted }: GroupToSync,
   byTopic: ReadonlyMap<string, GroupsBehind>,
-): Promise<void> {
+): Promise<readonly WrittenOffset[]> {
   // A sync may commit during the read. Only what was committed before it can have been replaced by a client.
   const committed = new Set(desired.groupOffsets(linkId, group).filter(own => states.isCommitted(group, own)))
   const here = await kind.here(destination, group)
@@ -142,4 +149,5 @@ async function compareGroup(
   const rewinds = foreign.flatMap(offset => rewindOf(offset, offset.here) ?? [])
   for (const [topic, [first]] of Map.groupBy(rewinds, rewind => rewind.topic))
     if (first) byTopic.get(topic)?.rewound.push({ ...first, group })
+  return recordOf([...plan.writes, ...plan.owned], { here: offsets, written }, states.points.kept)
 }

@@ -4,6 +4,8 @@ import type { GroupSyncState } from '../../api/engine-api.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { KeyedQueues } from '../../state/keyed-queues.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
+import type { RecoveryPoints } from '../recovery/recovery-points.ts'
+import { FirstCommits } from './first-commits.ts'
 import { GroupActivity } from './group-activity.ts'
 import type { GroupKind } from './group-kinds.ts'
 import { placeText, type Rewind, type SourceCommit } from './plan-group.ts'
@@ -39,12 +41,30 @@ export class GroupSyncStates {
   /** Serializes the read, the state record and the commit of each group. */
   readonly turns = new KeyedQueues()
   readonly activity = new GroupActivity()
+  readonly points: RecoveryPoints
+  readonly #firstCommits = new Map<GroupKind, FirstCommits>()
   /** Kinds of groups that one of the two clusters does not have, and why. */
   readonly missing = new Map<GroupKind, string>()
   /** Offsets that were written, and offsets that were skipped, by state. Each counts once per round. */
   readonly counts = { synced: 0, skipped: new Map<string, number>() }
   readonly #groups = new Map<string, Map<string, GroupOffsetStatus>>()
   #sequence = 0
+
+  constructor(points: RecoveryPoints) {
+    this.points = points
+  }
+
+  firstCommits(kind: GroupKind): FirstCommits {
+    const found = this.#firstCommits.get(kind) ?? new FirstCommits()
+    this.#firstCommits.set(kind, found)
+    return found
+  }
+
+  /** Forgets the rows and the last reads, because this node does not sync the groups now. */
+  clear(): void {
+    this.#groups.clear()
+    this.#firstCommits.clear()
+  }
 
   /** Numbers a read of the source. Rounds can overlap, and the result of an earlier read must never win. */
   nextSequence(): number {

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { commitAtSource, here, mirroring, round } from '../../fakes/groups-fixture.ts'
 import { inWaves } from './group-waves.ts'
 
-test('a round writes the state of 400 groups in one append, and nothing while they are idle', async () => {
+test('a round writes 400 groups in one append and their recovery point in another, and nothing while idle', async () => {
   const fixture = await mirroring()
   const groups = Array.from({ length: 400 }, (_, index) => `group-${index}`)
   const effectsOfRound = async (): Promise<string[]> => {
@@ -14,7 +14,7 @@ test('a round writes the state of 400 groups in one append, and nothing while th
   }
   await round(fixture)
   for (const group of groups) commitAtSource(fixture, group, { 'orders/0': 7 })
-  equal((await effectsOfRound()).filter(name => name.includes('state')).length, 1)
+  equal((await effectsOfRound()).filter(name => name.includes('state')).length, 2)
   for (const group of groups) deepEqual(here(fixture, group), { 'orders/0': 7 })
   deepEqual(await effectsOfRound(), [])
   await fixture.engine.stop()

@@ -5,6 +5,7 @@ import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor, type NameFilter, type TopicType } from '../../config/name-filters.ts'
 import type { Destination, GroupOffset, MirrorLogState, SourceCluster } from '../../ports/index.ts'
 import { taskErrorOf } from '../sync-task.ts'
+import type { FirstCommits } from './first-commits.ts'
 import { type GroupKind, shareGroupKind } from './group-kinds.ts'
 import type { GroupSyncStates } from './group-sync-states.ts'
 import { listSourceGroups } from './list-source-groups.ts'
@@ -22,6 +23,8 @@ export interface GroupsToSyncParts {
   readonly peerFilters: readonly NameFilter[] | undefined
   /** Prepended to a source group's id to form its local id. */
   readonly groupPrefix: string
+  /** Called when commits for the link's mirrors have been read, which a new round can then cover. */
+  readonly onRead?: () => void
   readonly clock: Clock
   readonly signal: AbortSignal
 }
@@ -42,14 +45,23 @@ export async function groupsToSync(
   { sequence, knownGroups }: { readonly sequence: number; readonly knownGroups: readonly string[] },
 ): Promise<FoundGroups> {
   const { source, kind, filters, clock, signal } = parts
-  const read = { sequence, timeMs: clock.nowMs(), isShare: kind === shareGroupKind }
+  const timeMs = clock.nowMs()
   const { groups: all, problem } = await listSourceGroups(source, { filters, topicType: of.topicType }, signal)
   const chosen = all.filter(group => kind.keeps(group) && isSelectedFor(filters, group.groupId, of.topicType))
   const listed = new Set(chosen.map(({ groupId }) => groupId))
   // A group can be missing from the list while its coordinator moves. Only OffsetFetch proves that offsets are gone.
   const found = await kind.atSource(source, [...new Set([...listed, ...(kind.expires ? knownGroups : [])])], signal)
   if (!found) return { groups: [], errors: [], isMissing: true, problemOf: () => undefined }
-  parts.states.activity.observe(clock, found.offsets)
+  const hasChanged = parts.states.activity.observe(clock, found.offsets)
+  const read = {
+    sequence,
+    timeMs,
+    sinceMs: parts.states.points.stamp({ hasChanged }),
+    isShare: kind === shareGroupKind,
+  }
+  const firstCommits = of.topicType === 'LOCAL_MIRROR' ? parts.states.firstCommits(kind) : undefined
+  firstCommits?.observe({ ...found, filters, timeMs, isListComplete: problem === undefined })
+  if (firstCommits && (!read.isShare || found.offsets.size > 0)) parts.onRead?.()
 
   const used = Map.groupBy([...found.offsets.values()].flat(), ({ topic }) => topic)
   const confirmed = used.size + knownGroups.length > 0 ? await of.confirmed() : { names: new Set(), errors: [] }
@@ -57,7 +69,7 @@ export async function groupsToSync(
   const { logs, failed } = await logsOf(parts.destination, { ...of, topics }, topic => used.get(topic.remoteTopic))
   const byRemoteName = new Map(topics.map(topic => [topic.remoteTopic, topic]))
   const groups = [...found.offsets].map(([sourceGroup, committed]) =>
-    toSync(parts, { sourceGroup, committed, byRemoteName, logs, read, topicType: of.topicType }),
+    toSync(parts, { sourceGroup, committed, byRemoteName, logs, read, firstCommits, topicType: of.topicType }),
   )
   return {
     groups: groups.filter(({ wanted, waiting }) => wanted.length + waiting.length > 0),
@@ -119,6 +131,7 @@ function toSync(
     readonly byRemoteName: ReadonlyMap<string, SyncedTopic>
     readonly logs: LogStates
     readonly read: Omit<SourceCommit, 'offset' | 'metadata'>
+    readonly firstCommits: FirstCommits | undefined
     readonly topicType: TopicType
   },
 ): GroupToSync {
@@ -134,7 +147,8 @@ function toSync(
     if (!found) continue
     const log = of.logs.get(found.topic)?.get(partition)
     const here = { topic: found.topic, partition, offset, metadata }
-    const commit = { ...of.read, offset, metadata }
+    const absentMs = of.firstCommits?.absentMs(sourceGroup, { topic: remoteTopic, partition })
+    const commit = { ...of.read, offset, metadata, ...(absentMs !== undefined && { absentMs }) }
     if (log) wanted.push({ ...clampedOffset(here, log), commit, mayBePeers: isPeers && leaderEpoch < 0 })
     else if (partition >= found.partitions) waiting.push({ ...here, commit })
   }

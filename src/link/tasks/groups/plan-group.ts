@@ -1,11 +1,14 @@
 /** Pure decisions of the offset sync: which offsets of a group the link writes, and which belong to a local client. */
 import type { GroupOffset, MirrorLogState } from '../../ports/index.ts'
-import type { StoredCommit, WrittenOffset } from '../../state/records/group-offsets-record.ts'
+import { commitsOf, commitsToKeep, NO_COMMIT } from '../../state/earlier-commits.ts'
+import type { DatedCommit, StoredCommit, WrittenOffset } from '../../state/records/group-offsets-record.ts'
 
 /** A group's commit for one partition, as read from the source. */
 export interface SourceCommit extends StoredCommit {
   /** Orders the reads of this coordinator. It is 0 for a commit that was loaded from the state topic. */
   readonly sequence: number
+  /** When the group was last seen without a commit in this partition. */
+  readonly absentMs?: number
 }
 
 /** What a group should have here for one partition: `commit`, clamped to the mirror's log. */
@@ -86,10 +89,17 @@ export const isClamped = ({ offset, commit }: WantedOffset): boolean => offset !
 const matches = (here: GroupOffset, wanted: WantedOffset): boolean =>
   here.offset === wanted.offset && (isClamped(wanted) || here.metadata === wanted.metadata)
 
+/** The rounds for which a record keeps earlier commits. */
+export interface KeptRounds {
+  readonly roundsMs: readonly number[]
+  readonly rewindMaxMs: number
+}
+
 /** The state record once the link owns `offsets`, or the same array if nothing changes. It must be durable first. */
 export function recordOf(
   offsets: readonly (GroupOffset & { readonly commit?: SourceCommit })[],
   { here, written }: Pick<GroupKnowledge, 'here' | 'written'>,
+  kept: KeptRounds = { roundsMs: [], rewindMaxMs: 0 },
 ): readonly WrittenOffset[] {
   const present = new Map(here.map(offset => [placeText(offset), offset.offset]))
   const next = new Map(written.map(offset => [placeText(offset), offset]))
@@ -100,16 +110,35 @@ export function recordOf(
     const source = commit && storedCommit(commit)
     if (before?.offset === offset && (!source || isStored(source, before.source))) continue
     const previousOffset = present.get(key) ?? -1
-    next.set(key, { topic, partition, offset, previousOffset, ...(source ? { source } : {}) })
+    const partitions = Math.max(offsets.length, written.length)
+    const commits = source && withEarlier({ ...source, absentMs: commit.absentMs }, before, { ...kept, partitions })
+    next.set(key, { ...before, topic, partition, offset, previousOffset, ...commits })
     changed = true
   }
   return changed ? [...next.values()] : written
 }
 
-const storedCommit = ({ offset, metadata, timeMs, isShare }: SourceCommit): StoredCommit => ({
+function withEarlier(
+  { absentMs, ...source }: StoredCommit & { readonly absentMs: number | undefined },
+  before: WrittenOffset | undefined,
+  { roundsMs, rewindMaxMs, partitions }: KeptRounds & { readonly partitions: number },
+): Pick<WrittenOffset, 'source' | 'earlier'> {
+  const isUnchanged = before?.source?.offset === source.offset
+  const sinceMs = isUnchanged ? before.source.sinceMs : source.sinceMs
+  let commits: readonly DatedCommit[] = absentMs === undefined ? [] : [NO_COMMIT]
+  if (before?.source) commits = commitsOf(before).slice(0, isUnchanged ? -1 : undefined)
+  // A commit that the link has not confirmed for long says nothing about later rounds, and could rewind a group by days.
+  const confirmedMs = before?.source ? before.source.timeMs + STORED_TIME_PERIOD_MS : (absentMs ?? 0)
+  const untilMs = Math.min(sinceMs, confirmedMs + rewindMaxMs)
+  const earlier = commitsToKeep(commits, { untilMs, roundsMs, partitions })
+  return { source: { ...source, sinceMs }, earlier: earlier.length > 0 ? earlier : undefined }
+}
+
+const storedCommit = ({ offset, metadata, timeMs, sinceMs, isShare }: SourceCommit): StoredCommit => ({
   offset: Math.min(offset, Number.MAX_SAFE_INTEGER),
   metadata: metadata !== null && metadata.length <= STORED_METADATA_LENGTH_MAX ? metadata : null,
   timeMs,
+  sinceMs,
   isShare,
 })
 

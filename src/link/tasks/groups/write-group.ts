@@ -93,7 +93,7 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
     const isReplaced = (present.get(placeText(write)) ?? write.offset) !== write.offset
     if (isReplaced && row?.syncedOffset === write.offset) states.set({ ...row, syncedOffset: undefined })
   }
-  const written = recordOf([...plan.writes, ...plan.owned], known)
+  const written = recordOf([...plan.writes, ...plan.owned], known, states.points.kept)
   const renewals = plan.owned.filter(
     offset => !found.hasMembers && needsRenewal(parts, states.of(group, placeText(offset))),
   )

@@ -1,0 +1,28 @@
+/** The link properties about recovery points, as the engine uses them. */
+import type { LinkConfigs } from './link-configs.ts'
+
+export const REWIND_KEY = 'consumer.offset.rewind.max.ms'
+export const OBJECTIVE_KEY = 'recovery.point.objective.ms'
+export const PROGRESS_KEY = 'mirror.progress.topics'
+
+/** Recovery points cost requests to the source, so a link takes them only if something uses them. */
+export const takesRecoveryPoints = (configs: LinkConfigs): boolean =>
+  configs.must('link.mode') !== 'SOURCE' &&
+  ((configs.must('consumer.offset.sync.enable') && configs.must(REWIND_KEY) > 0) ||
+    configs.must(PROGRESS_KEY).length > 0 ||
+    configs.value(OBJECTIVE_KEY) !== undefined)
+
+export const isProgressTopic = (configs: LinkConfigs, sourceTopic: string): boolean =>
+  configs.must(PROGRESS_KEY).includes(sourceTopic)
+
+/** The usual names of Kafka Connect's `offset.storage.topic`, also with Debezium, Strimzi and MSK Connect. */
+const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_.]|$)|^mm2-offsets\./i
+
+/** Suggests the property for a topic that looks like a progress topic, unless the link names it. */
+export function progressTopicHint(configs: LinkConfigs, sourceTopic: string): string | undefined {
+  if (!CONNECT_OFFSETS.test(sourceTopic) || isProgressTopic(configs, sourceTopic)) return undefined
+  return (
+    `'${sourceTopic}' looks like the offsets topic of Kafka Connect. Add it to the link property ${PROGRESS_KEY}, ` +
+    'or source connectors can skip records after a failover.'
+  )
+}

@@ -1,0 +1,60 @@
+/** What the stored recovery points of a link hold back in its mirrors. Every node reads that from the replayed state. */
+import { isRepartitionTopic } from '../../core/repartition-topics.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { LinkConfigs } from '../config/link-configs.ts'
+import { isProgressTopic, REWIND_KEY } from '../config/recovery-configs.ts'
+import type { DesiredState } from '../state/desired-state.ts'
+import { rewindTarget } from '../state/earlier-commits.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { NeededRecords } from './partition/log-start-trail.ts'
+import type { ProgressLimit } from './partition/progress-gate.ts'
+
+export class RecoveryHolds {
+  readonly #desired: DesiredState
+  readonly #linkId: Uuid
+  readonly #configs: () => LinkConfigs
+  /** By mirror topic and partition, as of one version of the state. */
+  #lowest: { readonly version: number; readonly offsets: ReadonlyMap<string, number> } | undefined
+
+  constructor(desired: DesiredState, linkId: Uuid, configs: () => LinkConfigs) {
+    this.#desired = desired
+    this.#linkId = linkId
+    this.#configs = configs
+  }
+
+  neededRecords({ mirrorTopic, sourceTopic }: MirrorRecord, partition: number): NeededRecords | undefined {
+    const configs = this.#configs()
+    const rewindMaxMs = configs.must(REWIND_KEY)
+    if (!configs.must('consumer.offset.sync.enable') || rewindMaxMs === 0) return undefined
+    const pointMs = this.#desired.recovery(this.#linkId)?.rounds[0]?.timeMs ?? 0
+    // Kafka Streams can purge records before the sync has seen its first commit.
+    const unseen = isRepartitionTopic(sourceTopic) ? 0 : undefined
+    const offset = this.#lowestOffsets(pointMs).get(`${mirrorTopic}/${partition}`) ?? unseen
+    return offset === undefined ? undefined : { offset, pointMs, rewindMaxMs }
+  }
+
+  progressLimit({ sourceTopic, topicId }: MirrorRecord, partition: number): ProgressLimit | undefined {
+    if (!isProgressTopic(this.#configs(), sourceTopic)) return undefined
+    const { progress, rounds = [] } = this.#desired.recovery(this.#linkId) ?? {}
+    const waitsFor = (): string[] => {
+      const { lagging = new Set() } = rounds.find(round => round.lagging.size > 0) ?? {}
+      const mirrors = this.#desired.mirrorsOf(this.#linkId).filter(mirror => lagging.has(mirror.topicId))
+      return mirrors.map(({ mirrorTopic }) => mirrorTopic).sort()
+    }
+    return { offset: progress?.get(topicId)?.[partition] ?? 0, waitsFor }
+  }
+
+  #lowestOffsets(pointMs: number): ReadonlyMap<string, number> {
+    const desired = this.#desired
+    if (this.#lowest?.version === desired.version) return this.#lowest.offsets
+    const offsets = new Map<string, number>()
+    for (const group of desired.groupsWrittenBy(this.#linkId))
+      for (const own of desired.groupOffsets(this.#linkId, group)) {
+        const target = rewindTarget(own, pointMs)
+        const place = `${own.topic}/${own.partition}`
+        if (target) offsets.set(place, Math.min(target.offset, offsets.get(place) ?? target.offset))
+      }
+    this.#lowest = { version: desired.version, offsets }
+    return offsets
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Chooses the offsets from which the groups resume after a failover, once for all topics of the request. It never fails
+ * the failover, and never waits for a mirror to catch up.
+ */
+import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import { REWIND_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
+import { syncedGroups } from '../../config/topic-rules.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { withDeadline } from '../../state/deadline.ts'
+import type { StoredCommit, WrittenOffset } from '../../state/records/group-offsets-record.ts'
+import type { MirrorRecord, RecoveryChoice } from '../../state/records/mirror-record.ts'
+import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'clock' | 'runtime'>
+
+export interface RecoveryRequest extends Pick<MirrorActionOptions, 'useRecoveryPoint' | 'useLatestOffsets'> {
+  readonly topics: readonly string[]
+  /** Only in a dry run: the state records that a final sync would write, by group. */
+  readonly previews?: ReadonlyMap<string, readonly WrittenOffset[]> | undefined
+}
+
+export interface SyncedOffset {
+  readonly group: string
+  readonly own: WrittenOffset
+  readonly latest: StoredCommit
+}
+
+export interface RecoveryPlan {
+  readonly request: RecoveryRequest
+  /** The failover records it with each mirror. Undefined if the topics have no recovery point. */
+  readonly choice: RecoveryChoice | undefined
+  readonly heldBackBy: readonly string[]
+  /** How much newer than the recovery point the latest commit is. */
+  readonly rewindMs: number
+  /** The request's mirrors that the recovery point is about. */
+  readonly mirrors: readonly MirrorRecord[]
+  /** The synced offsets in the topics that this request stops. */
+  readonly offsets: readonly SyncedOffset[]
+}
+
+/** A log that has not responded by then counts with what was last known of it. */
+const CHECK_MS = 400
+
+/** Resolves to undefined if the link takes no recovery points. */
+export async function planRecovery(
+  { desired, clock, runtime }: Context,
+  linkId: Uuid,
+  request: RecoveryRequest,
+): Promise<RecoveryPlan | undefined> {
+  const { configs, groupStates } = runtime(linkId) ?? {}
+  if (!configs || !groupStates || !takesRecoveryPoints(configs)) return undefined
+  const { points } = groupStates
+  const { topics, previews, useRecoveryPoint, useLatestOffsets } = request
+  const names = new Set(topics)
+  const mirrors = points.members().filter(({ mirrorTopic }) => names.has(mirrorTopic))
+  await withDeadline(clock, CHECK_MS, () => points.check(mirrors)).catch(() => {})
+  const { timeMs: pointMs, heldBackBy } = points.pointOf(mirrors)
+
+  const running = new Set(topics.filter(topic => holdsSourceLog(desired.mirror(linkId, topic))))
+  const groups = configs.must('consumer.offset.sync.enable')
+    ? [...new Set([...desired.groupsWrittenBy(linkId), ...(previews?.keys() ?? [])])].filter(syncedGroups(configs))
+    : []
+  const offsets = groups.flatMap(group =>
+    (previews?.get(group) ?? desired.groupOffsets(linkId, group)).flatMap(own =>
+      own.source && running.has(own.topic) ? { group, own, latest: own.source } : [],
+    ),
+  )
+  // The limit is about the repeated work. The time since the source was lost adds none.
+  const rewindMs = offsets.reduce((max, { latest }) => Math.max(max, latest.sinceMs + 1 - (pointMs ?? 0)), 0)
+  const rewinds = !useLatestOffsets && (useRecoveryPoint === true || rewindMs <= configs.must(REWIND_KEY))
+  const choice = pointMs === undefined ? undefined : { pointMs, rewinds }
+  return { request, choice, heldBackBy, rewindMs, mirrors, offsets }
+}

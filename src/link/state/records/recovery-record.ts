@@ -1,0 +1,64 @@
+/**
+ * Records which of a link's recent rounds each mirror holds. It has the kind and version of the coordinator's no-op,
+ * whose body earlier releases ignore.
+ */
+import type { Uuid } from '../../../core/uuid.ts'
+import { array, int32, int64, list, struct, uuid } from '../../../protocol/schema/field.ts'
+import { message } from '../../../protocol/schema/message.ts'
+
+/** A read of the source's log end offsets. It is a recovery point of the mirrors that hold those offsets. */
+export interface RecoveryRound {
+  /** The round covers the commits that were read before this time. */
+  readonly timeMs: number
+  /** The ids of the mirror topics that are not known to hold the round's end offsets. */
+  readonly lagging: ReadonlySet<Uuid>
+}
+
+export interface RecoveryRecord {
+  readonly linkId: Uuid
+  /** Oldest first, and at most `ROUNDS_MAX`. */
+  readonly rounds: readonly RecoveryRound[]
+  /** By topic id, the offset up to which each partition of a progress topic may be mirrored. */
+  readonly progress: ReadonlyMap<Uuid, readonly number[]>
+}
+
+export const ROUNDS_MAX = 16
+
+export const recoveryVersion = 0
+
+const table = message({
+  name: 'LockstepRecoveryPointsValue',
+  versions: '0',
+  flexibleFrom: 0,
+  fields: {
+    timesMs: list(int64),
+    // Bit n of `rounds` is set if the topic lacks round n.
+    lagging: array(struct({ topicId: uuid(), rounds: int32() })),
+    progress: array(struct({ topicId: uuid(), offsets: list(int64) })),
+  },
+})
+
+export function encodeRecovery({ rounds, progress }: RecoveryRecord): Buffer {
+  const masks = new Map<Uuid, number>()
+  for (const [index, { lagging }] of rounds.entries())
+    for (const topicId of lagging) masks.set(topicId, (masks.get(topicId) ?? 0) | (1 << index))
+  const value = {
+    timesMs: rounds.map(({ timeMs }) => BigInt(timeMs)),
+    lagging: [...masks].map(([topicId, mask]) => ({ topicId, rounds: mask })),
+    progress: [...progress].map(([topicId, offsets]) => ({ topicId, offsets: offsets.map(BigInt) })),
+  }
+  return table.encode(value, recoveryVersion)
+}
+
+/** Throws DecodeError. */
+export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
+  const { timesMs, lagging, progress } = table.decode(body, recoveryVersion)
+  return {
+    linkId,
+    rounds: timesMs.map((timeMs, index) => ({
+      timeMs: Number(timeMs),
+      lagging: new Set(lagging.filter(({ rounds }) => rounds & (1 << index)).map(({ topicId }) => topicId)),
+    })),
+    progress: new Map(progress.map(({ topicId, offsets }) => [topicId, offsets.map(Number)])),
+  }
+}

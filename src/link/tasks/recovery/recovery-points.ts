@@ -1,0 +1,234 @@
+/**
+ * The link coordinator's recovery points of one link. A round reads the source's end offsets after the groups' commits,
+ * so a mirror that holds those offsets has everything that was written before the commits.
+ */
+import { mapAll } from '../../../core/bounded-work.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { TaskError } from '../../api/statuses.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { isProgressTopic, REWIND_KEY } from '../../config/recovery-configs.ts'
+import type { SourceCluster } from '../../ports/index.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
+import { recoveryStateRecord } from '../../state/records/record-codec.ts'
+import type { RecoveryRound } from '../../state/records/recovery-record.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import { HeldOffsets } from './held-offsets.ts'
+import { type RecoveryPoint, recoveryPointOf, roundsToKeep } from './round-list.ts'
+import { readSourceEnds } from './source-ends.ts'
+
+type Parts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'destination' | 'clock' | 'coordinates'>
+
+/** By topic id. Index = partition. */
+export type Offsets = ReadonlyMap<Uuid, readonly number[]>
+
+interface Round extends RecoveryRound {
+  readonly lagging: Set<Uuid>
+  /** Of the lagging mirrors that can still reach them. `skippedMs` is the mirror's last skip before the round. */
+  readonly ends: Map<Uuid, { readonly offsets: readonly number[]; readonly skippedMs: number | undefined }>
+  /** The members that a failover's round did not read. They lack it, but do not hold the recovery point back. */
+  readonly omitted: ReadonlySet<Uuid>
+  /** The ends of the progress topics, which were read first. */
+  readonly progress: Offsets
+  /** False until the logs were compared with the round once. It names no lagging topic before that. */
+  isChecked: boolean
+}
+
+/** What one coordinator's term knows. It begins with what is stored. */
+interface Term {
+  readonly term: number | undefined
+  rounds: Round[]
+  readonly progress: Map<Uuid, readonly number[]>
+  /** The last time that was given to a commit or a round. */
+  lastMs: number
+  /** The time of the last read that found a new commit. */
+  changedMs: number
+  /** `renewal`: only the time has moved. */
+  unsaved: 'nothing' | 'renewal' | 'change'
+  savedMs: number
+}
+
+/** An idle link stores its recovery point this often. After a restart, the age is too high by at most this. */
+const RENEWAL_MS = 300_000
+
+export class RecoveryPoints {
+  readonly #parts: Parts
+  readonly #linkId: Uuid
+  readonly #configs: () => LinkConfigs
+  readonly #held: HeldOffsets
+  #term: Term | undefined
+
+  constructor(parts: Parts, linkId: Uuid, configs: () => LinkConfigs) {
+    this.#parts = parts
+    this.#linkId = linkId
+    this.#configs = configs
+    this.#held = new HeldOffsets(parts.destination)
+  }
+
+  /**
+   * The mirrors that a recovery point covers. A topic that was just failed over still counts, or the rest of an
+   * interrupted request would ignore what that topic has lost.
+   */
+  members(): MirrorRecord[] {
+    const configs = this.#configs()
+    const oldestMs = this.#parts.clock.nowMs() - configs.must(REWIND_KEY)
+    return this.#parts.desired.mirrorsOf(this.#linkId).filter(record => {
+      if (isProgressTopic(configs, record.sourceTopic) || isOrdinaryLog(record.state)) return false
+      return record.state !== 'STOPPED' || (record.stateTimeMs > oldestMs && wasFailedOver(record))
+    })
+  }
+
+  /** The newest round that all these members hold. */
+  pointOf(mirrors: readonly MirrorRecord[]): RecoveryPoint {
+    const rounds = this.#current.rounds.filter(
+      ({ isChecked, omitted }) => isChecked && !mirrors.some(({ topicId }) => omitted.has(topicId)),
+    )
+    return recoveryPointOf(rounds, mirrors)
+  }
+
+  /** True if a mirror may yet reach a round. */
+  get isPending(): boolean {
+    return this.#current.rounds.some(({ ends }) => ends.size > 0)
+  }
+
+  /** The rounds for which synced offsets must keep their commits. A successor would have only the stored ones. */
+  get kept(): { readonly roundsMs: readonly number[]; readonly rewindMaxMs: number } {
+    const stored = this.#parts.desired.recovery(this.#linkId)?.rounds ?? []
+    const roundsMs = [...stored, ...this.#current.rounds].map(({ timeMs }) => timeMs)
+    return { roundsMs, rewindMaxMs: this.#configs().must(REWIND_KEY) }
+  }
+
+  /** The time for commits that have just been read. Only later rounds cover it, even if the clock goes back. */
+  stamp({ hasChanged }: { readonly hasChanged: boolean }): number {
+    const term = this.#current
+    term.lastMs = Math.max(Math.floor(this.#parts.clock.nowMs()), term.lastMs)
+    if (hasChanged) term.changedMs = term.lastMs
+    return term.lastMs
+  }
+
+  /** Begins a round, which the other members will lack. Resolves to the errors of the topics that were not read. */
+  async begin(
+    mirrors: readonly MirrorRecord[],
+    { source, signal, progress = new Map() }: { source: SourceCluster; signal: AbortSignal; progress?: Offsets },
+  ): Promise<TaskError[]> {
+    const term = this.#current
+    term.lastMs = Math.max(Math.floor(this.#parts.clock.nowMs()), term.lastMs + 1)
+    const lagging = new Set(this.members().map(({ topicId }) => topicId))
+    const omitted = new Set(lagging)
+    for (const { topicId } of mirrors) omitted.delete(topicId)
+    const round: Round = { timeMs: term.lastMs, lagging, omitted, ends: new Map(), progress, isChecked: false }
+    term.rounds = roundsToKeep([...term.rounds, round])
+    const errors = await readSourceEnds(mirrors, {
+      source,
+      signal,
+      // A record that was acknowledged with acks=1 can lie above the high watermark.
+      includesUnreplicated: true,
+      onEnds: (record, offsets) => {
+        if (!this.#held.holds(record, offsets)) term.unsaved = 'change'
+        round.ends.set(record.topicId, { offsets, skippedMs: lastSkipMs(record) })
+      },
+    })
+    // It would blame every topic for an outage of the source.
+    if (mirrors.length > 0 && errors.length === mirrors.length) term.rounds = term.rounds.filter(each => each !== round)
+    return errors
+  }
+
+  /** Compares the logs of these members with the rounds that they lack. Never rejects. */
+  async check(mirrors: readonly MirrorRecord[]): Promise<void> {
+    const term = this.#current
+    const rounds = [...term.rounds]
+    await mapAll(mirrors, record => this.#checkMirror(term, record))
+    const members = new Set(this.members().map(({ topicId }) => topicId))
+    for (const round of rounds) {
+      for (const topicId of round.lagging) if (!members.has(topicId)) this.#reach(term, round, topicId)
+      round.isChecked = true
+      if (round.lagging.size > 0) continue
+      for (const [topicId, offsets] of round.progress) {
+        if (String(offsets) !== String(term.progress.get(topicId))) term.unsaved = 'change'
+        term.progress.set(topicId, offsets)
+      }
+    }
+    term.rounds = roundsToKeep(term.rounds)
+  }
+
+  /** Stores what has changed. `isAwaited`: a mirror waits for a later time. Rejects like `LinkChanges.append`. */
+  async save({ isAwaited }: { readonly isAwaited: boolean }): Promise<void> {
+    const { desired, linkChanges, clock } = this.#parts
+    const term = this.#current
+    const nowMs = clock.monotonicMs()
+    const storedMs = desired.recovery(this.#linkId)?.rounds[0]?.timeMs ?? 0
+    const isRenewalDue = isAwaited || storedMs <= term.changedMs || nowMs - term.savedMs >= RENEWAL_MS
+    if (term.unsaved === 'nothing' || (term.unsaved === 'renewal' && !isRenewalDue)) return
+    const configs = this.#configs()
+    for (const topicId of term.progress.keys())
+      if (![...desired.mirrorsOfTopic(topicId)].some(record => isFollowedProgress(configs, record)))
+        term.progress.delete(topicId)
+    const record = recoveryStateRecord({ linkId: this.#linkId, rounds: term.rounds, progress: term.progress })
+    term.unsaved = 'nothing'
+    term.savedMs = nowMs
+    await linkChanges.append(this.#linkId, [record]).catch(error => {
+      term.unsaved = 'change'
+      throw error
+    })
+  }
+
+  async #checkMirror(term: Term, before: MirrorRecord): Promise<void> {
+    const { topicId, linkId, mirrorTopic } = before
+    const wanted = term.rounds.flatMap(({ ends }) => ends.get(topicId) ?? []).map(({ offsets }) => offsets)
+    if (wanted.length === 0) return
+    if (!wanted.every(offsets => this.#held.holds(before, offsets))) await this.#held.refresh(before, wanted)
+    // An incident is durable before the log skips or is truncated, so the record must be read after the log.
+    if (this.#parts.desired.mirror(linkId, mirrorTopic) !== before) return
+    for (const round of term.rounds) {
+      const ends = round.ends.get(topicId)
+      if (!ends) continue
+      // The source has deleted records that a group of this round had yet to read. Their output may be newer.
+      if (ends.skippedMs !== lastSkipMs(before)) round.ends.delete(topicId)
+      else if (this.#held.holds(before, ends.offsets)) this.#reach(term, round, topicId)
+    }
+  }
+
+  #reach(term: Term, round: Round, topicId: Uuid): void {
+    round.lagging.delete(topicId)
+    round.ends.delete(topicId)
+    if (round.isChecked) term.unsaved = 'change'
+    else if (term.unsaved === 'nothing') term.unsaved = 'renewal'
+  }
+
+  /** Another coordinator may have dated commits since this node's last term, so its rounds must not outlast it. */
+  get #current(): Term {
+    const { desired, journal, coordinates } = this.#parts
+    if (coordinates() && this.#term && this.#term.term === journal.term) return this.#term
+    const { rounds = [], progress = [] } = desired.recovery(this.#linkId) ?? {}
+    const loaded: Term = {
+      term: journal.term,
+      rounds: rounds.map(({ timeMs, lagging }) => {
+        return {
+          timeMs,
+          lagging: new Set(lagging),
+          omitted: new Set(),
+          ends: new Map(),
+          progress: new Map(),
+          isChecked: true,
+        }
+      }),
+      progress: new Map(progress),
+      lastMs: rounds.at(-1)?.timeMs ?? 0,
+      changedMs: 0,
+      unsaved: 'nothing',
+      savedMs: Number.NEGATIVE_INFINITY,
+    }
+    this.#term = coordinates() ? loaded : undefined
+    return loaded
+  }
+}
+
+export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
+  state !== 'STOPPED' && isProgressTopic(configs, sourceTopic)
+
+const wasFailedOver = ({ history, stateTimeMs, reversal }: MirrorRecord): boolean =>
+  !reversal && history.some(({ event, timeMs }) => event === 'failover' && timeMs === stateTimeMs)
+
+/** When the source's retention last overtook the mirror. */
+export const lastSkipMs = ({ history }: MirrorRecord): number | undefined =>
+  history.findLast(({ event }) => event === 'out_of_range')?.timeMs

@@ -1,0 +1,124 @@
+/**
+ * RecoveryPoints: begins a round after each read of the group offsets and whenever a progress topic has grown, and polls
+ * the mirrors until they hold it.
+ */
+import { scanPeriodMs } from '../../../core/scan-period.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { TaskError } from '../../api/statuses.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
+import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
+import type { SourceCluster } from '../../ports/index.ts'
+import { withDeadline } from '../../state/deadline.ts'
+import type { LinkHealth } from '../../state/link-health.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import { taskErrorOf } from '../sync-task.ts'
+import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
+import { readSourceEnds } from './source-ends.ts'
+
+type Parts = Pick<EngineParts, 'desired' | 'destination' | 'nodes' | 'clock'>
+
+interface RecoveringLink {
+  readonly linkId: Uuid
+  readonly source: SourceCluster
+  readonly configs: LinkConfigs
+  readonly health: LinkHealth
+  mirror(mirrorTopic: string): MirrorTopic | undefined
+}
+
+const POLL_MS = { min: 100, max: 2000 }
+const PROGRESS_POLL_MS = 1000
+/** A topic or a log that takes longer must not hold up the recovery point of the others. */
+const READ_MS = 10_000
+
+export class RecoveryTask {
+  readonly #parts: Parts
+  readonly #link: RecoveringLink
+  readonly #points: RecoveryPoints
+  #isRequested = false
+  #begunMs = Number.NEGATIVE_INFINITY
+  #members = 0
+  #progress: Offsets = new Map()
+  #errors: readonly TaskError[] = []
+
+  constructor(parts: Parts, link: RecoveringLink, points: RecoveryPoints) {
+    this.#parts = parts
+    this.#link = link
+    this.#points = points
+  }
+
+  /** The next run begins a round. */
+  request(): void {
+    this.#isRequested = true
+  }
+
+  readonly isConfigured = (): boolean => takesRecoveryPoints(this.#link.configs)
+
+  readonly periodMs = (): number => {
+    const { configs } = this.#link
+    const sinceMs = this.#parts.clock.monotonicMs() - this.#begunMs
+    const dueMs = sinceMs < this.#roundMs ? this.#roundMs - sinceMs : this.#roundMs
+    const idleMs = configs.must(PROGRESS_KEY).length > 0 ? Math.min(dueMs, PROGRESS_POLL_MS) : dueMs
+    if (!this.#points.isPending) return idleMs
+    return Math.min(idleMs, Math.max(POLL_MS.min, sinceMs), scanPeriodMs(POLL_MS.max, this.#members))
+  }
+
+  readonly work = async (signal: AbortSignal): Promise<readonly TaskError[]> => {
+    const { configs, health } = this.#link
+    if (health.state === 'ACTIVE' && !configs.must('cluster.link.paused'))
+      await this.#bounded(signal, stop => this.#beginIfDue(stop)).catch(error => {
+        this.#errors = [taskErrorOf(error)]
+      })
+    try {
+      await this.#bounded(signal, () => this.#points.check(this.#points.members()))
+    } finally {
+      if (!signal.aborted) await this.#points.save({ isAwaited: this.#trailsLogStart() })
+    }
+    return this.#errors
+  }
+
+  /** True if a partition on any node keeps records that its source has deleted. */
+  #trailsLogStart(): boolean {
+    const { desired, destination, nodes } = this.#parts
+    return desired.mirrorsOf(this.#link.linkId).some(({ mirrorTopic, topicId, startOffsets }) =>
+      startOffsets.some((_, partition) => {
+        const own = destination.leads(topicId, partition) && this.#link.mirror(mirrorTopic)?.metrics[partition]
+        return (own || nodes.reports.of(topicId, partition))?.trailsLogStart
+      }),
+    )
+  }
+
+  /** The offset sync requests the rounds, as long as it can read the groups. */
+  get #roundMs(): number {
+    const { configs } = this.#link
+    return configs.must('consumer.offset.sync.ms') * (configs.must('consumer.offset.sync.enable') ? 2 : 1)
+  }
+
+  async #beginIfDue(signal: AbortSignal): Promise<void> {
+    const { source, configs, linkId } = this.#link
+    const { desired, clock } = this.#parts
+    const progress = new Map<Uuid, readonly number[]>()
+    const topics = desired.mirrorsOf(linkId).filter(record => isFollowedProgress(configs, record))
+    // Records above the high watermark can be replaced by later ones, whose data this round would not cover.
+    const errors = await readSourceEnds(topics, {
+      source,
+      signal,
+      includesUnreplicated: false,
+      onEnds: ({ topicId }, ends) => progress.set(topicId, ends),
+    })
+    const hasGrown = progress.entries().some(([topicId, ends]) => String(ends) !== String(this.#progress.get(topicId)))
+    const nowMs = clock.monotonicMs()
+    if (!this.#isRequested && !hasGrown && nowMs - this.#begunMs < this.#roundMs) return
+    const members = this.#points.members()
+    this.#isRequested = false
+    this.#begunMs = nowMs
+    this.#members = members.length
+    this.#progress = progress
+    if (members.length + topics.length === 0) this.#errors = []
+    else this.#errors = [...errors, ...(await this.#points.begin(members, { source, signal, progress }))]
+  }
+
+  #bounded(signal: AbortSignal, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    return withDeadline(this.#parts.clock, READ_MS, work, signal)
+  }
+}

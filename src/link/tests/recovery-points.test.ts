@@ -1,0 +1,315 @@
+/** A failover returns the groups to the newest point at which their output was mirrored. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
+import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { mirrorRequest } from '../fakes/engine-fixture.ts'
+import { commitAtSource } from '../fakes/groups-fixture.ts'
+import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
+
+/** 300 more orders and their commit are mirrored, but not their invoices. */
+async function lagging(configs?: Record<string, string>, more?: readonly string[]) {
+  const fixture = await RecoveryFixture.start(configs, more)
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  await fixture.pass(65)
+  equal(fixture.offsetOf(), 400)
+  return fixture
+}
+
+const repeats = (row: AlterMirrorRow) => row.groupOffsets?.map(each => [each.group, each.repeatedRecords])
+const warnings = (row: AlterMirrorRow) => row.warnings?.join('\n') ?? ''
+
+function commitMarker(fixture: RecoveryFixture, topic: string, producerId: bigint) {
+  const partition = fixture.partition(topic)
+  const marker = { producerId, producerEpoch: 0, coordinatorEpoch: 0, timestamp: 0n, leaderEpoch: 0 }
+  partition.append(buildEndMarker({ ...marker, type: 'commit', offset: partition.highWatermark }))
+}
+
+test('a group returns to the commit whose output is mirrored, with or without the source', async () => {
+  for (const isSourceLost of [false, true]) {
+    const fixture = await lagging()
+    if (isSourceLost) fixture.loseSource()
+    const preview = await fixture.failOver({ validateOnly: true })
+    equal(fixture.offsetOf(), 400)
+    for (const row of [preview, await fixture.failOver()]) {
+      deepEqual(
+        [repeats(row), row.recovery?.isUsed, row.recovery?.heldBackBy],
+        [[['billing', 300]], true, ['invoices']],
+      )
+      match(warnings(row), /Groups resume from the recovery point of .* latest commits: invoices\.$/m)
+    }
+    deepEqual([fixture.offsetOf(), fixture.boundsOf('orders')], [100, [0, 400]])
+    equal(fixture.cluster.groups.get('billing')?.offsets.get('orders/0')?.metadata, 'of billing')
+  }
+})
+
+test('on a healthy link, the groups get the commits of the final sync', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.work(50)
+  await fixture.mirrorAll()
+  for (const row of [await fixture.failOver({ validateOnly: true }), await fixture.failOver()])
+    deepEqual([repeats(row), row.warnings, row.recovery?.heldBackBy], [[['billing', 0]], [], []])
+  equal(fixture.offsetOf(), 150)
+})
+
+test('a dry run counts the commits that the final sync would read', async () => {
+  const fixture = await lagging()
+  fixture.work(50)
+  await fixture.mirrorAll()
+  deepEqual(repeats(await fixture.failOver({ validateOnly: true })), [['billing', 350]])
+})
+
+test('the recovery point is that of the topics in the request', async () => {
+  const fixture = await RecoveryFixture.start({}, ['clicks'])
+  fixture.source.stalled.add('clicks')
+  fixture.write('clicks', 10)
+  fixture.work(100)
+  await fixture.pass(60)
+  fixture.source.stalled.add('invoices')
+  fixture.work(100)
+  await fixture.pass(60)
+  fixture.loseSource()
+  await fixture.start()
+  const expected = [
+    [['orders', 'invoices', 'clicks'], 200],
+    [['orders', 'invoices'], 100],
+    [['orders'], 0],
+  ] as const
+  for (const [names, count] of expected)
+    deepEqual(repeats(await fixture.failOver({ validateOnly: true }, names)), [['billing', count]])
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 200)
+})
+
+test('a mirror that is behind for an hour leaves recent recovery points to the others', async () => {
+  const fixture = await RecoveryFixture.start({}, ['clicks'])
+  fixture.source.stalled.add('clicks')
+  fixture.write('clicks', 10)
+  for (let round = 0; round < 60; round++) {
+    if (round === 50) fixture.source.stalled.add('invoices')
+    fixture.work(1)
+    await fixture.pass(60, 60)
+  }
+  const all = ['orders', 'invoices', 'clicks']
+  deepEqual(repeats(await fixture.failOver({ validateOnly: true, useRecoveryPoint: true }, all)), [['billing', 60]])
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 150)
+})
+
+test('beyond the limit, the groups keep their latest offsets unless the request says otherwise', async () => {
+  const cases = [
+    [{}, 410, /recovery point is 2 min older, which exceeds consumer.offset.rewind.max.ms\..*: invoices\. Output/],
+    [{ useRecoveryPoint: true }, 100, /Groups resume from the recovery point/],
+    [{ useLatestOffsets: true }, 410, /latest offsets, as requested\..*: invoices\. Output .* may be missing/],
+  ] as const
+  for (const [options, offset, warning] of cases) {
+    const fixture = await lagging({ 'consumer.offset.rewind.max.ms': '100000' })
+    await fixture.pass(30)
+    fixture.work(10)
+    await fixture.pass(30)
+    match(warnings(await fixture.failOver(options)), warning)
+    equal(fixture.offsetOf(), offset)
+  }
+})
+
+test('both options together are refused', async () => {
+  const fixture = await lagging()
+  const both = { useRecoveryPoint: true, useLatestOffsets: true }
+  await rejects(fixture.failOver(both), { code: 'FAILOVER_OPTIONS_CONFLICT' })
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'ACTIVE')
+})
+
+test('the time since the source was lost does not count against the limit', async () => {
+  const fixture = await lagging()
+  fixture.loseSource()
+  await fixture.pass(3600, 600)
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a failover that is killed at any side effect still rewinds the group', async () => {
+  for (let at = 0, isKilled = true; isKilled; at++)
+    for (const side of ['before', 'after'] as const) {
+      const fixture = await lagging()
+      fixture.loseSource()
+      fixture.process.planCrash({ at, side })
+      const ended = fixture.failOver().catch(() => {})
+      await fixture.pass(10)
+      await ended
+      isKilled = fixture.process.killed
+      await fixture.start()
+      await fixture.failOver()
+      await fixture.pass(15)
+      const states = fixture.engine.listMirrors({ link: 'west', status: undefined }).map(({ status }) => status)
+      deepEqual([states, fixture.offsetOf()], [['STOPPED', 'STOPPED'], 100], `killed ${side} effect ${at}`)
+    }
+})
+
+test('a request counts the topics that an earlier one has just failed over', async () => {
+  const fixture = await lagging()
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['invoices'] }, validateOnly: false })
+  await fixture.pass(60)
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 100)
+})
+
+test('the forced deletion of a link rewinds the groups too', async () => {
+  const fixture = await lagging()
+  await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a group with members here, or with a commit of a local client, is left alone', async () => {
+  const fixture = await lagging()
+  commitAtSource(fixture, 'audit', { 'orders/0': 400 })
+  await fixture.pass(30)
+  const [billing, audit] = ['billing', 'audit'].map(group => fixture.cluster.groups.get(group))
+  ok(billing && audit)
+  billing.hasMembers = true
+  audit.offsets.set('orders/0', { topic: 'orders', partition: 0, offset: 350, metadata: '' })
+  const { groupOffsets } = await fixture.failOver()
+  deepEqual(
+    groupOffsets?.map(({ group, state, repeatedRecords }) => [group, state, repeatedRecords]),
+    [
+      ['audit', 'CONFLICT', null],
+      ['billing', 'IN_USE', null],
+    ],
+  )
+  deepEqual([fixture.offsetOf(), fixture.offsetOf('audit')], [400, 350])
+})
+
+test('a group whose first commit is newer than the recovery point returns to the log start offset', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.partition('orders').logStartOffset = 40
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  commitAtSource(fixture, 'new', { 'orders/0': 400 })
+  await fixture.pass(30)
+  deepEqual(repeats(await fixture.failOver()), [
+    ['billing', 300],
+    ['new', 360],
+  ])
+  equal(fixture.offsetOf('new'), 40)
+})
+
+test('a group that the link had not read before keeps its offset, with a warning', async () => {
+  const fixture = await lagging()
+  commitAtSource(fixture, 'secret-old', { 'orders/0': 400 })
+  await fixture.pass(30)
+  const value = JSON.stringify({ groupFilters: [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }] })
+  const change = { name: 'consumer.offset.group.filters', operation: 'SET', value } as const
+  await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
+  await fixture.pass(30)
+  match(warnings(await fixture.failOver()), /does not know where these groups were at that time: secret-old\. Output/)
+  deepEqual([fixture.offsetOf(), fixture.offsetOf('secret-old')], [100, 400])
+})
+
+test('output counts only with the marker of its transaction', async () => {
+  for (const hasMarker of [false, true]) {
+    const fixture = await RecoveryFixture.start()
+    fixture.work(300, { producerId: 7n, transactional: true })
+    await fixture.pass(35)
+    if (hasMarker) commitMarker(fixture, 'invoices', 7n)
+    await fixture.mirrorAll()
+    fixture.loseSource()
+    await fixture.failOver()
+    equal(fixture.offsetOf(), hasMarker ? 400 : 100)
+  }
+})
+
+test("output above the source's high watermark holds the recovery point back", async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.admin.unreplicated = 5
+  fixture.work(300)
+  await fixture.pass(35)
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 100)
+})
+
+test('the records of a recovery point survive a power failure', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.work(300)
+  await fixture.pass(35)
+  fixture.loseSource()
+  await fixture.start()
+  await fixture.failOver()
+  deepEqual([fixture.offsetOf(), fixture.boundsOf('invoices')], [400, [0, 400]])
+})
+
+test('a failover finishes although a group cannot be rewound, and names it', async () => {
+  const fixture = await lagging()
+  fixture.loseSource()
+  fixture.process.failNext('commit group offsets', new Error('no coordinator'))
+  const result = fixture.failOver()
+  await fixture.pass(10, 1)
+  match(warnings(await result), /offsets could not be lowered: billing \(no coordinator\)/)
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
+})
+
+test('a mirror that is newer than the recovery point is named', async () => {
+  const fixture = await lagging()
+  fixture.source.addTopic('refunds', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  const row = await fixture.failOver({}, ['orders', 'invoices', 'refunds'])
+  match(warnings(row), /These mirrors are newer than the recovery point: refunds\./)
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a link shows the age of its recovery point, what holds it back, and a missed objective', async () => {
+  const fixture = await RecoveryFixture.start({ 'recovery.point.objective.ms': '90000' })
+  const shown = () => {
+    const { recoveryPoint, health } = fixture.engine.describeLink('west')
+    const missed = health.reasons.find(({ code }) => code === 'RECOVERY_POINT_TOO_OLD')
+    return [Math.round((recoveryPoint?.ageMs ?? Number.NaN) / 1000), recoveryPoint?.heldBackBy, missed?.message]
+  }
+  deepEqual(shown(), [5, [], undefined])
+  fixture.source.stalled.add('invoices')
+  fixture.work(1)
+  await fixture.pass(100)
+  const message =
+    'the recovery point is 105 s old, and the objective is 90 s. Check the mirrors that hold it back: invoices'
+  deepEqual(shown(), [105, ['invoices'], message])
+  ok((fixture.engine.lagHistory.samples('west').at(-1)?.recoveryPointAgeMs ?? 0) > 100_000)
+  fixture.source.stalled.clear()
+  await fixture.pass(5)
+  deepEqual(shown(), [20, [], undefined])
+})
+
+test('the age is unknown while a mirror is in its first copy', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.addTopic('refunds', 1)
+  fixture.write('refunds', 10)
+  fixture.source.stalled.add('refunds')
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  await fixture.pass(30)
+  const { ageMs, heldBackBy } = fixture.engine.describeLink('west').recoveryPoint ?? {}
+  deepEqual([ageMs, heldBackBy], [null, ['refunds']])
+})
+
+test("a dry run of some topics does not make the others hold the link's recovery point back", async () => {
+  const fixture = await RecoveryFixture.start()
+  await fixture.failOver({ validateOnly: true }, ['orders'])
+  deepEqual(fixture.engine.describeLink('west').recoveryPoint?.heldBackBy, [])
+})
+
+test('a failover lists the transactional producers that wrote after the recovery point', async () => {
+  const fixture = await RecoveryFixture.start()
+  const transaction = (producerId: bigint) => fixture.write('orders', 2, { producerId, transactional: true })
+  transaction(5n)
+  commitMarker(fixture, 'orders', 5n)
+  await fixture.pass(35)
+  transaction(6n)
+  commitMarker(fixture, 'orders', 6n)
+  transaction(7n)
+  await fixture.mirrorAll()
+  fixture.loseSource()
+  const open = { producerId: 7, partition: 0, lastOffset: 107, abortedOffset: 106 }
+  const producers = [{ producerId: 6, partition: 0, lastOffset: 105, abortedOffset: null }, open]
+  deepEqual((await fixture.failOver({ validateOnly: true })).splitTransactions, { producers, isComplete: true })
+  for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.flushedOffset = log.logEndOffset
+  await fixture.start()
+  const unknown = { producers: [{ ...open, lastOffset: null }], isComplete: false }
+  deepEqual((await fixture.failOver()).splitTransactions, unknown)
+  deepEqual(fixture.engine.describeMirror('west', 'orders').splitTransactions, unknown)
+})

@@ -1,0 +1,63 @@
+/** Describes the recovery point of a link's running mirrors, and the transactions that a failover has left beyond it. */
+import { durationText } from '../../core/duration-text.ts'
+import { listed } from '../../core/listed.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { RecoveryPointView, SplitTransactions } from '../api/recovery-api.ts'
+import { OBJECTIVE_KEY, takesRecoveryPoints } from '../config/recovery-configs.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
+import type { StopPointRecord } from '../state/records/mirror-record.ts'
+import { isNewerThan } from '../tasks/recovery/round-list.ts'
+
+export const NAMED_TOPICS_MAX = 10
+
+/** Undefined if the link takes no recovery points, or has no running mirror. */
+export function recoveryPointView(
+  { runtime: runtimeOf, clock }: Pick<OperationContext, 'runtime' | 'clock'>,
+  linkId: Uuid,
+): RecoveryPointView | undefined {
+  const runtime = runtimeOf(linkId)
+  if (!runtime || !takesRecoveryPoints(runtime.configs)) return undefined
+  const { points } = runtime.groupStates
+  const mirrors = points.members().filter(({ state }) => state !== 'STOPPED')
+  if (mirrors.length === 0) return undefined
+  const { timeMs: pointMs = 0, heldBackBy } = points.pointOf(mirrors)
+  const lagging = new Set(heldBackBy)
+  // A mirror in its first copy may lack records of any age.
+  const isCopying = mirrors.some(record => lagging.has(record.mirrorTopic) && isNewerThan(record, pointMs))
+  const timeMs = pointMs === 0 || isCopying ? undefined : pointMs
+  return {
+    timeMs: timeMs ?? null,
+    ageMs: timeMs === undefined ? null : Math.max(0, Math.round(clock.nowMs() - timeMs)),
+    objectiveMs: runtime.configs.value(OBJECTIVE_KEY) ?? null,
+    heldBackBy: heldBackBy.slice(0, NAMED_TOPICS_MAX),
+    error: runtime.task('RecoveryPoints')?.errors[0]?.message ?? null,
+  }
+}
+
+/** Undefined unless the link states an objective and is not known to meet it. */
+export function missedObjective({ ageMs, objectiveMs, heldBackBy, error }: RecoveryPointView): string | undefined {
+  if (objectiveMs === null || (ageMs !== null && ageMs <= objectiveMs)) return undefined
+  const age = ageMs === null ? 'there is no recovery point yet' : `the recovery point is ${durationText(ageMs)} old`
+  const sentences = [
+    `${age}, and the objective is ${durationText(objectiveMs)}`,
+    heldBackBy.length > 0 && `Check the mirrors that hold it back: ${listed(heldBackBy)}`,
+    error !== null && `The source's end offsets cannot be read: ${error}`,
+  ]
+  return sentences.filter(Boolean).join('. ')
+}
+
+/** The field for a view, or none if no transaction can have been split. */
+export function splitTransactionsOf(points: readonly StopPointRecord[]): { splitTransactions?: SplitTransactions } {
+  const known = (offset: number): number | null => (offset < 0 ? null : offset)
+  const producers = points.flatMap(({ partition, splitWriters = [] }) =>
+    splitWriters.map(({ producerId, lastOffset, abortedOffset }) => ({
+      producerId: Number(producerId),
+      partition,
+      lastOffset: known(lastOffset),
+      abortedOffset: known(abortedOffset),
+    })),
+  )
+  producers.sort((a, b) => a.producerId - b.producerId || a.partition - b.partition)
+  const isComplete = !points.some(({ hasUnknownWriters }) => hasUnknownWriters)
+  return producers.length === 0 && isComplete ? {} : { splitTransactions: { producers, isComplete } }
+}
