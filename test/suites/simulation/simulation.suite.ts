@@ -17,6 +17,8 @@ testHistories('every rule holds in new random histories', 'simulate', {
     'synced',
     'promotes',
     'failovers',
+    'recoveredGroups',
+    'savedOutputs',
     'deletedLinks',
     'failedWithoutSource',
     'failedByDivergence',

@@ -6,6 +6,7 @@ import { type Action, needing } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { type LinkName, linkOf, sourceTopicNames, topicNames } from './link-names.ts'
 import type { Acknowledged, Promises } from './promises.ts'
+import { watchRecovery } from './recovery-checks.ts'
 
 /** Verbs that lead to a stop are remembered by topic id: nothing else may stop a mirror. */
 function remember(
@@ -25,16 +26,18 @@ function action(name: MirrorAction, weight: number, acknowledged: Acknowledged):
     act: (fixture, promises) => {
       const first = fixture.pick(sourceTopicNames) ?? 'orders'
       const link = linkOf(first)
-      const isTogether = name === 'promote' && fixture.random() < 0.5
+      const isTogether = (name === 'promote' || name === 'failover') && fixture.random() < 0.5
       const topics: string[] = isTogether ? sourceTopicNames.filter(topic => linkOf(topic) === link) : [first]
       const requested = new Map(topics.map(topic => [topic, promises.recordRequest(topic, name, fixture.process)]))
       for (const topic of topics) remember(name, topic, { fixture, promises })
-      const request = { selection: { names: topics }, validateOnly: false, together: isTogether }
+      const request = { selection: { names: topics }, validateOnly: false, together: isTogether && name === 'promote' }
+      const judge = name === 'failover' ? watchRecovery(fixture, topics) : undefined
       void fixture
         .request(`${name} ${topics}`, fixture.engine.alterMirrors(link, name, request), rows => {
           for (const { mirrorTopicName: topic, errorCode, errorMessage } of rows)
             if (errorCode === null) promises.onResponse(topic, requested.get(topic) ?? 0, acknowledged)
             else fixture.note(`${name} ${topic}: ${errorMessage}`)
+          judge?.(rows)
         })
         .finally(() => {
           for (const [topic, count] of requested) promises.settled(topic, count)

@@ -37,6 +37,8 @@ export class SimulatedCluster extends FakeCluster {
   readonly committedMs = new Map<string, number>()
   /** Commits of a deposed coordinator that replaced its successor's. The link takes them for those of a client. */
   readonly lateCommits: { readonly group: string; readonly topic: string }[] = []
+  /** When members last joined or left each group. */
+  readonly membersChangedMs = new Map<string, number>()
   readonly #witness: Witness
   /** Offsets that clients of this cluster committed last, by group and place. */
   readonly #byClients = new Map<string, ClientOffset>()

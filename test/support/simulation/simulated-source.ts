@@ -212,6 +212,7 @@ class SimulatedSourceCluster implements SourceCluster {
       partitions.map(partition => {
         const log = this.#log(topic, partition)
         if (query.spec === 'earliest') return [partition, log.logStartOffset]
+        if (query.includesUnreplicated) return [partition, log.logEndOffset]
         return [partition, query.isolation === 'read_committed' ? log.lastStableOffset : log.highWatermark]
       }),
     )

@@ -21,6 +21,12 @@ export interface SourceTopicModel {
   deletedMs?: number
 }
 
+/** A commit, with the logs as they were then. An application may have written any of those records before it. */
+export interface CommitModel {
+  readonly offset: number
+  readonly ends: ReadonlyMap<SourceLog, { readonly offset: number; readonly histories: number }>
+}
+
 export class SourceModel {
   readonly clusterId: string
   readonly topics = new Map<string, SourceTopicModel>()
@@ -34,6 +40,8 @@ export class SourceModel {
   damagedResponses = 0
   /** Committed offsets by group, then by topic/partition. */
   readonly groups = new Map<string, Map<string, GroupOffset>>()
+  /** Every commit, by group and topic/partition. */
+  readonly commits = new Map<string, CommitModel[]>()
   /** As the controller and one broker have them. */
   acls: readonly AclBinding[] = []
   /** As the broker that leads all partitions has them. It applies changes later. */
@@ -87,6 +95,10 @@ export class SourceModel {
     const before = offsets.get(placeText(offset))
     if (before) this.#replacedMs.set(`${group} ${placeText(before)} ${before.offset}`, this.clock.monotonicMs())
     this.groups.set(group, offsets.set(placeText(offset), offset))
+    const logs = [...this.topics.values()].flatMap(({ partitions }) => partitions)
+    const ends = new Map(logs.map(log => [log, { offset: log.logEndOffset, histories: log.histories.length }]))
+    const key = `${group} ${placeText(offset)}`
+    this.commits.set(key, [...(this.commits.get(key)?.slice(-200) ?? []), { offset: offset.offset, ends }])
   }
 
   /** True if this was the group's committed offset at some time since `sinceMs`. */

@@ -106,6 +106,7 @@ const localActions: readonly Action[] = [
       const group = fixture.cluster.groups.get(name) ?? { offsets: new Map(), hasMembers: false }
       fixture.cluster.groups.set(name, group)
       group.hasMembers = !group.hasMembers
+      fixture.cluster.membersChangedMs.set(name, fixture.clock.monotonicMs())
       fixture.note(`${name} has members here: ${group.hasMembers}`)
     },
   },

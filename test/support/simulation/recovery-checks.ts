@@ -1,0 +1,86 @@
+/**
+ * Judges a failover as an application would. Any record that the source had before a commit may be the output of the
+ * committed input. A group may therefore skip an input only if the mirrors have all records from before such a commit.
+ */
+import type { AlterMirrorRow } from '../../../src/link/api/engine-api.ts'
+import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
+import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
+import { openTransactionsOf } from './consumer-view.ts'
+import type { SimulationFixture } from './fixture.ts'
+import { linkOf } from './link-names.ts'
+import type { CommitModel } from './source-model.ts'
+
+/** The last failover request for each topic of a history. */
+const lastRequests = new WeakMap<SimulationFixture, Map<string, { isShared: boolean }>>()
+
+/** Call it when the failover is requested. The result takes the response. */
+export function watchRecovery(fixture: SimulationFixture, topics: readonly string[]) {
+  const { witness, clock } = fixture
+  const requestedMs = clock.monotonicMs()
+  const last = lastRequests.get(fixture) ?? new Map<string, { isShared: boolean }>()
+  lastRequests.set(fixture, last)
+  // Of two concurrent requests for a topic, either may have chosen its recovery point.
+  const request = { isShared: false }
+  for (const topic of topics) {
+    const earlier = last.get(topic)
+    if (earlier) earlier.isShared = true
+    last.set(topic, request)
+  }
+  const recordOf = (topic: string) => {
+    const link = witness.durable.linkByName(linkOf(topic))
+    return link && witness.durable.mirror(link.linkId, topic)
+  }
+  return (rows: readonly AlterMirrorRow[]): void => {
+    const stopped = rows.filter(({ errorCode }) => errorCode === null)
+    const records = stopped.flatMap(({ mirrorTopicName }) => recordOf(mirrorTopicName) ?? [])
+    if (request.isShared || records.some(({ state }) => state !== 'STOPPED')) return
+    for (const { mirrorTopicName, groupOffsets = [], warnings = [] } of stopped) {
+      const record = recordOf(mirrorTopicName)
+      if (warnings.some(text => /may be missing|could not be lowered/.test(text))) fixture.count('declaredLosses')
+      else if (record)
+        for (const { group, repeatedRecords } of groupOffsets)
+          if (typeof repeatedRecords === 'number' && isLeftToLink(fixture, group, requestedMs))
+            judgeGroup(fixture, { group, record, records })
+    }
+  }
+}
+
+function isLeftToLink({ cluster }: SimulationFixture, group: string, sinceMs: number): boolean {
+  if (cluster.groups.get(group)?.hasMembers || (cluster.membersChangedMs.get(group) ?? -1) >= sinceMs) return false
+  return !cluster.lateCommits.some(late => late.group === group)
+}
+
+function judgeGroup(
+  fixture: SimulationFixture,
+  { group, record, records }: { group: string; record: MirrorRecord; records: readonly MirrorRecord[] },
+): void {
+  const { cluster, witness } = fixture
+  const model = fixture.modelOf(record.sourceClusterId)
+  for (const [partition, log] of fixture.logsOf(record).entries()) {
+    const place = placeText({ topic: record.mirrorTopic, partition })
+    const here = cluster.groups.get(group)?.offsets.get(place)?.offset
+    if (here === undefined || cluster.mayBeForeign(group, place)) continue
+    const commits = model.commits.get(`${group} ${place}`) ?? []
+    const maySkipTo = (offset: number) =>
+      offset <= log.logStartOffset ||
+      commits.some(commit => commit.offset >= offset && records.every(each => hasOutput(fixture, each, commit)))
+    witness.demand(maySkipTo(here), () => `group ${group} resumes at ${here} in ${place}, ahead of its output`)
+    fixture.count('recoveredGroups')
+    // The control: the latest commit would have skipped inputs without output.
+    if (!maySkipTo(Math.min(commits.at(-1)?.offset ?? 0, log.logEndOffset))) fixture.count('savedOutputs')
+  }
+}
+
+/** True if the stopped mirror has all that its source had at the commit, and the failover has aborted none of it. */
+function hasOutput(fixture: SimulationFixture, record: MirrorRecord, { ends }: CommitModel): boolean {
+  const source = fixture.modelOf(record.sourceClusterId).everyTopic.get(record.sourceTopicId)
+  return (source?.partitions ?? []).every((sourceLog, partition) => {
+    const end = ends.get(sourceLog)
+    // An unclean election has lost that output at the source too.
+    if (!end || end.histories !== sourceLog.histories.length) return true
+    const stopOffset = record.stopPoints[partition]?.stopOffset ?? 0
+    const mirrored = fixture.logsOf(record)[partition]?.batches.filter(({ header }) => header.baseOffset < stopOffset)
+    const [aborted] = openTransactionsOf(mirrored ?? [])
+    return Math.min(stopOffset, aborted?.firstOffset ?? stopOffset) >= end.offset
+  })
+}
