@@ -3,7 +3,9 @@
  * creations, reassignments and config changes in batches. A time ends when the new leaders serve all partitions.
  *
  * `npm run bench:operations -- [--mode joined|standalone] [--topics N] [--partitions PER_TOPIC] [--groups N] [--rtt MS]
- * [--idle SECONDS] [--together] [--no-floor] [--profile FOLDER]`
+ * [--idle SECONDS] [--together] [--no-floor] [--profile FOLDER] [--recovery]`
+ *
+ * `--recovery` compares idle CPU time and a failover with and without recovery points, instead of the floor.
  */
 
 import { deepStrictEqual, ok, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
@@ -35,6 +37,7 @@ const { values } = parseArgs({
     rtt: { type: 'string', default: '50' },
     idle: { type: 'string', default: '30' },
     together: { type: 'boolean', default: false },
+    recovery: { type: 'boolean', default: false },
     floor: { type: 'boolean', default: true },
     profile: { type: 'string' },
   },
@@ -66,7 +69,7 @@ try {
   report('peak RSS of the node', `${peakMib} MiB`)
   await fixture.node.stop()
   if (values.profile !== undefined) await printProfile(values.profile)
-  if (values.floor) await measureFloor(fixture)
+  if (values.floor && !values.recovery) await measureFloor(fixture)
 } finally {
   await opened.close()
 }
@@ -146,9 +149,39 @@ async function measureLockstep({ source, host, node, java }: Fixture): Promise<v
   })
   await timed('settling', pid, () => pause(Number(values.idle) * 1000))
   await timed('idle', pid, () => pause(Number(values.idle) * 1000))
+  if (values.recovery) return await measureRecovery({ source, node }, (from, to) => stop('failover', from, to))
   await timed('promote', pid, () => stop('promote', 0, half))
   source.cluster.node(1).freeze()
   await timed('failover', pid, () => stop('failover', half, plan.topics))
+  source.cluster.node(1).thaw()
+}
+
+/** Every group of the first half is rewound, because one of its mirrors is paused. The second half is the control. */
+async function measureRecovery(
+  { source, node: { rest, pid } }: Pick<Fixture, 'source' | 'node'>,
+  failOver: (from: number, to: number) => Promise<void>,
+): Promise<void> {
+  const limit = (value: string): Promise<unknown> =>
+    rest.call('PUT', '/links/far/configs/consumer.offset.rewind.max.ms', { value })
+  await limit('0')
+  await pause(5000)
+  await timed('idle without points', pid, () => pause(Number(values.idle) * 1000))
+  await limit('900000')
+  await pause(5000)
+  await rest.call('POST', '/links/far/mirrors:pause', { mirror_topic_names: namesOf(plan.prefix).slice(0, 1) })
+  const client = await opened.add(ManyPartitions.connect(source.cluster.bootstrap, plan))
+  await client.produce(1)
+  await eventually(() => client.commit(groups, 5), POLL)
+  const offsets = async (): Promise<Set<number | null>> => {
+    const { data } = (await rest.call('GET', '/links/far/groups')) as { data: { synced_offset: number | null }[] }
+    return new Set(data.map(row => row.synced_offset))
+  }
+  await eventually(async () => ok((await offsets()).has(5)), POLL)
+  await pause(5000)
+  source.cluster.node(1).freeze()
+  await timed('failover with rewinds', pid, () => failOver(0, half))
+  await limit('0')
+  await timed('failover without points', pid, () => failOver(half, plan.topics))
   source.cluster.node(1).thaw()
 }
 

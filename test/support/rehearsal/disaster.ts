@@ -5,6 +5,7 @@ import { eventually } from '../eventually.ts'
 import { batchField, dumpLog } from '../scenarios/logs.ts'
 import { checkAccess, goOnAtMirror, judge, type Outcome } from './aftermath.ts'
 import type { Deliveries } from './deliveries.ts'
+import { recomputeAtMirror, startJob } from './job.ts'
 import { LINK } from './rehearsal-fixture.ts'
 import type { Report } from './report.ts'
 import {
@@ -26,6 +27,7 @@ export const rehearseDisaster = (options: RehearsalOptions): Promise<Report> => 
 
 async function loseSource(rehearsal: RunningRehearsal): Promise<Report> {
   const { fixture, notes, producers, options } = rehearsal
+  const job = await notes.phase('a job starts', () => startJob(rehearsal))
   const open = (await producers.summary(SESSIONS.load)).transactions.OPEN ?? 0
   ok(open > 0, 'a transaction is open')
   await notes.phase('a failover is tried dry', async () => {
@@ -35,7 +37,7 @@ async function loseSource(rehearsal: RunningRehearsal): Promise<Report> {
   const killedMs = Date.now()
   await Promise.all(fixture.cluster.nodes.map(node => node.kill()))
   // Clients of the dead cluster end by themselves; nobody waits for them.
-  const clientsEnded = Promise.all([producers.abandon(SESSIONS.load), readBy(fixture, 'source', 'stop')])
+  const clientsEnded = Promise.all([producers.abandon(SESSIONS.load), readBy(fixture, 'source', 'stop'), job.close()])
   clientsEnded.catch(() => {})
   await notes.phase('failover', () => failOver(rehearsal))
   const stoppedMs = Date.now()
@@ -43,6 +45,7 @@ async function loseSource(rehearsal: RunningRehearsal): Promise<Report> {
   const inspectedMs = Date.now() - stoppedMs
   await notes.phase('clients begin at the mirror', () => goOnAtMirror(rehearsal))
   const [load, before] = await notes.phase('clients of the source have ended', () => clientsEnded)
+  const recomputed = await notes.phase('the job continues at the mirror', () => recomputeAtMirror(rehearsal))
   await notes.phase('ACLs are tried', () => checkAccess(rehearsal))
   await must(fixture, 'mirror', 'list', '--link', LINK, '--mirror-status', 'active')
   await must(fixture, 'group', 'list', '--link', LINK)
@@ -55,6 +58,7 @@ async function loseSource(rehearsal: RunningRehearsal): Promise<Report> {
   Object.assign(notes.figures, sizes(rehearsal), {
     'records acknowledged at the source': recordsOf(seeded, load),
     ...recoveryPoint(outcome),
+    ...recomputed,
     ...transactions(rehearsal, outcome, open),
     'failover done after the kill, ms': stoppedMs - killedMs,
     'RTO: first record acknowledged at the mirror after the kill, ms': after.firstAckMs - killedMs - inspectedMs,
@@ -119,7 +123,7 @@ function consumersGoOn({ groups }: Outcome, sinceMs: number) {
 
 /** One command for all topics. */
 async function failOver(rehearsal: RunningRehearsal): Promise<void> {
-  const { fixture, notes, names, options } = rehearsal
+  const { fixture, notes, options } = rehearsal
   const command = ['mirror', 'failover', '--link', LINK, '--pattern', '.*', '--force', '--wait=180']
   const first = fixture.run(...command)
   if (options.nodeKill) {
@@ -141,7 +145,8 @@ async function failOver(rehearsal: RunningRehearsal): Promise<void> {
     const { status, stderr } = await first
     notes.expect(status === 0, `failover ended with ${status}: ${stderr.slice(-2_000)}`)
   }
-  await eventually(async () => strictEqual((await stoppedMirrors(rehearsal)).length, names.length))
+  const mirrors = (await eventually(() => mirrorsOf(fixture))).length
+  await eventually(async () => strictEqual((await stoppedMirrors(rehearsal)).length, mirrors))
 }
 
 const stoppedMirrors = async ({ fixture }: RunningRehearsal) =>

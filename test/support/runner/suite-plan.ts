@@ -58,6 +58,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'failover/migration',
   'failover/promote',
   'failover/readiness',
+  'failover/recovery-points',
   'interfaces/alerts',
   'interfaces/apply',
   'joined/forwarding',

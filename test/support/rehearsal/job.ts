@@ -1,0 +1,79 @@
+/** A job that turns orders into invoices during the disaster rehearsal, to show what a failover lets it compute again. */
+import { ok } from 'node:assert/strict'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { LinkData } from '../../../src/rest/schemas/links.ts'
+import { retryingKafkaJs } from '../clients/kafkajs.ts'
+import { eventually } from '../eventually.ts'
+import { Opened } from '../opened.ts'
+import { valuesOf } from '../recovery/applications.ts'
+import { startCopyJob } from '../recovery/copy-job.ts'
+import { LINK } from './rehearsal-fixture.ts'
+import { committedBy, type RunningRehearsal } from './running-rehearsal.ts'
+
+const JOB = { group: 'job', from: 'job-orders', to: 'job-invoices' }
+
+/** Resolves when the link's recovery point covers a commit of the job. The caller closes the result. */
+export async function startJob({ fixture }: RunningRehearsal): Promise<Opened> {
+  const { source, mirror, node } = fixture
+  const opened = new Opened()
+  try {
+    for (const topic of [JOB.from, JOB.to]) await source.createTopic(topic)
+    await opened.all([startCopyJob(source.bootstrap, JOB), startOrders(source.bootstrap)] as const)
+    await eventually(async () => {
+      await node.rest.call('POST', `/links/${LINK}/tasks/AutoCreateMirror:run`)
+      await mirror.describe(JOB.to)
+      ok((await committedBy(mirror, JOB.group))[`${JOB.from}-0`])
+    })
+    const syncedMs = Date.now()
+    await eventually(async () => {
+      const { recovery_point: point } = (await node.rest.call('GET', `/links/${LINK}`)) as LinkData
+      ok((point?.time_ms ?? 0) > syncedMs, JSON.stringify(point))
+    })
+    return opened
+  } catch (error) {
+    await opened.close()
+    throw error
+  }
+}
+
+async function startOrders(bootstrap: string) {
+  const producer = retryingKafkaJs(bootstrap, { retry: { retries: 5 } }).producer({ createPartitioner: () => () => 0 })
+  await producer.connect()
+  let isClosed = false
+  const write = async () => {
+    for (let serial = 0; !isClosed; serial++) {
+      // The source dies under this load.
+      await producer.send({ topic: JOB.from, messages: [{ value: `order-${serial}` }] }).catch(() => {})
+      await delay(10)
+    }
+  }
+  const written = write()
+  const close = async () => {
+    isClosed = true
+    await written
+    await producer.disconnect()
+  }
+  return { close }
+}
+
+/** Runs the job at the mirror until it has worked off its input, and returns its results for the report. */
+export async function recomputeAtMirror({ fixture: { mirror }, notes }: RunningRehearsal) {
+  const [orders, mirrored] = await Promise.all([valuesOf(mirror, JOB.from), valuesOf(mirror, JOB.to)])
+  await mirror.produce(JOB.from, { records: [{ value: 'last' }] })
+  const job = await startCopyJob(mirror.bootstrap, JOB)
+  const invoices = await eventually(async () => {
+    const all = await valuesOf(mirror, JOB.to)
+    ok(all.includes('last'))
+    return all
+  }).finally(job.close)
+  const [before, after] = [new Set(mirrored), new Set(invoices)]
+  const missing = orders.filter(order => !after.has(order)).length
+  notes.expect(missing === 0, `${missing} mirrored orders have no invoice`)
+  return {
+    'job: mirrored orders': orders.length,
+    'job: invoices that were lost and recomputed': orders.filter(order => !before.has(order) && after.has(order))
+      .length,
+    'job: invoices that were repeated': invoices.slice(mirrored.length).filter(order => before.has(order)).length,
+    'job: mirrored orders without an invoice': missing,
+  }
+}
