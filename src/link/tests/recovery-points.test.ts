@@ -41,6 +41,7 @@ test('a group returns to the commit whose output is mirrored, with or without th
     }
     deepEqual([fixture.offsetOf(), fixture.boundsOf('orders')], [100, [0, 400]])
     equal(fixture.cluster.groups.get('billing')?.offsets.get('orders/0')?.metadata, 'of billing')
+    deepEqual(fixture.engine.listGroupOffsets('west'), [], 'the rewound offset is not reported as synced')
   }
 })
 

@@ -16,6 +16,7 @@ import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
+import type { GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
 type Context = Pick<
@@ -51,7 +52,7 @@ export async function clampGroupOffsets(
   const clamp = async (group: string, topics: readonly string[]): Promise<string[]> => {
     try {
       const partitions = await retryUntil(deadline, () =>
-        groupStates.turns.run(group, () => clampEither(context, { linkId, group, limits })),
+        groupStates.turns.run(group, () => clampEither(context, { linkId, group, limits, states: groupStates })),
       )
       if (partitions > 0) logger.info('group offsets were lowered for a stopped mirror', { group, topics, partitions })
       return []
@@ -128,6 +129,7 @@ interface Clamp {
   readonly group: string
   readonly linkId: Uuid
   readonly limits: OffsetLimits
+  readonly states: GroupSyncStates
 }
 
 /** Tries every group kind. A group has one kind, so the others find no offsets. */
@@ -144,7 +146,7 @@ async function clampEither(context: Context, clamp: Clamp): Promise<number> {
  */
 async function clampGroup(
   { desired, destination, admin, linkChanges }: Context,
-  { linkId, group, limits, kind }: Clamp & { readonly kind: GroupKind },
+  { linkId, group, limits, states, kind }: Clamp & { readonly kind: GroupKind },
 ): Promise<number> {
   const written = desired.groupOffsets(linkId, group)
   const ours = new Map(written.map(offset => [placeText(offset), offset]))
@@ -160,6 +162,8 @@ async function clampGroup(
   })
   const writes = lowered.flat()
   if (writes.length === 0) return 0
+  // The sync of these partitions has ended. Until its next round, their rows would still report the source's commit.
+  for (const row of writes.flatMap(write => states.of(group, placeText(write)) ?? [])) states.delete(row)
   const next = recordOf(writes, { here: found.offsets, written })
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
   const outcome = await kind.write(admin(), group, writes)
