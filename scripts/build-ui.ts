@@ -10,18 +10,18 @@ import { build, type Plugin, type Rollup } from 'vite'
 /** What a browser has to load before it shows anything, compressed as nodes compress it. */
 const GZIPPED_BYTES_MAX = 70 * 1024
 
-/** Kinds of lines that uPlot can draw and the web UI does not: a bundler cannot leave them out by itself. */
-const UNUSED_PATHS = /^\t\(paths\.(stepped|bars|spline)\s+= \w+\);$/gm
+/** Parts of uPlot that the web UI does not use: three kinds of lines and its helpers. A bundler cannot detect that. */
+const UNUSED_PARTS = /^\t?(\(paths\.(stepped|bars|spline)\s+= \w+\)|uPlot\.(?!pxRatio)\w+\s+= \w+);$/gm
 
 const root = join(import.meta.dirname, '..')
 const { values } = parseArgs({ options: { out: { type: 'string' }, 'if-changed': { type: 'boolean' } } })
 const out = values.out ?? join(root, '.ui')
-const withoutUnusedPaths: Plugin = {
-  name: 'without-unused-paths',
+const withoutUnusedParts: Plugin = {
+  name: 'without-unused-parts',
   transform(code, id) {
     if (!id.endsWith('/uPlot.esm.js')) return undefined
-    if (code.match(UNUSED_PATHS)?.length !== 3) throw new Error('uPlot names its kinds of lines in another way now')
-    return { code: code.replace(UNUSED_PATHS, ';'), map: null }
+    if (code.match(UNUSED_PARTS)?.length !== 15) throw new Error('uPlot exports its optional parts in another way now')
+    return { code: code.replace(UNUSED_PARTS, ';'), map: null }
   },
 }
 const stampFile = join(out, '.built-from')
@@ -36,7 +36,7 @@ async function buildUi(): Promise<void> {
     // The web UI may be served under any path.
     base: './',
     oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
-    plugins: [withoutUnusedPaths],
+    plugins: [withoutUnusedParts],
     build: {
       outDir: out,
       emptyOutDir: true,
