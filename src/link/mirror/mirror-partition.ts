@@ -180,7 +180,7 @@ export class MirrorPartition implements FetchSink {
     const before = log.state()
     // The log has changed since this fetch was sent, so the response is dropped and fetched again.
     if (response.fetchOffset !== this.position().offset) return 'continue'
-    const admitted = gate.admitted(response.records)
+    const admitted = gate.admitted(response)
     if (!admitted) {
       const { retryAfterMs, reason } = gate.wait(response.records, clock.monotonicMs())
       this.#responded(response)

@@ -16,6 +16,7 @@ import { linkOf } from './link-names.ts'
 import { comparison, historyText, isFounded, livenessProblems } from './liveness.ts'
 import { type LostRange, prefixProblem } from './prefix.ts'
 import { Producers } from './producers.ts'
+import { ProgressWatch } from './progress-checks.ts'
 import type { Promises } from './promises.ts'
 import { publishedDifference } from './published.ts'
 import { convergenceProblems, type MirroredPartition, recordProblems, transactionProblems } from './reader-checks.ts'
@@ -44,6 +45,7 @@ export class Checks {
   readonly producers: Producers
   readonly #fixture: SimulationFixture
   readonly #promises: Promises
+  readonly #progress: ProgressWatch
   /** What is durable, by our own reading of the records. */
   readonly #durable = new DesiredState()
   #read = 0
@@ -58,6 +60,7 @@ export class Checks {
   constructor(fixture: SimulationFixture, promises: Promises) {
     this.#fixture = fixture
     this.#promises = promises
+    this.#progress = new ProgressWatch(fixture)
     this.cutovers = new CutoverWatch(fixture)
     this.producers = new Producers(fixture, this.cutovers)
   }
@@ -82,6 +85,7 @@ export class Checks {
     this.#checkPromises()
     demandNone(this.cutovers.problems())
     demandNone(this.producers.problems())
+    demandNone(this.#progress.problems())
     demandNone(await statusProblems(this.#fixture))
   }
 

@@ -30,6 +30,8 @@ const shares = {
   /** Link `west` syncs schemas. */
   schemas: 0.35,
   secondNode: 0.35,
+  /** Link `west` has a progress topic. */
+  progress: 0.2,
 } as const
 
 export type Feature = keyof typeof shares

@@ -6,6 +6,9 @@ export type LinkName = 'west' | 'east'
 /** Mirrors that operators ask for. */
 export const topicNames = ['orders', 'payments', 'audit'] as const
 
+/** Of link `west`, in the histories that have one. */
+export const progressTopic = 'payments'
+
 /** No filter of automatic creation includes it. */
 export const excludedTopic = 'auto-secret'
 

@@ -3,6 +3,7 @@ import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { MirrorRecord, PartitionFailure } from '../../../src/link/state/records/mirror-record.ts'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import type { SimulationFixture } from './fixture.ts'
+import { progressTopic } from './link-names.ts'
 import type { SourceLog } from './source-log.ts'
 import { unitMembers } from './unit-members.ts'
 
@@ -41,11 +42,23 @@ export function* livenessProblems(fixture: SimulationFixture): Generator<string>
     if (record.stopping && state !== 'STOPPED') yield `${mirrorTopic} is still being stopped`
     if (state === 'STOPPED') continue
     if (!fixture.cluster.topics.has(record.topicId)) yield `${mirrorTopic} was deleted, and is still listed`
+    if (waitsForLostData(fixture, record)) continue
     if (state === 'PENDING_STOPPED' && !unitOf(fixture, record).some(member => member.state === 'FAILED'))
       yield `${mirrorTopic} is still being promoted`
     if (state === 'PAUSED') yield `${mirrorTopic} stays PAUSED`
     yield* mirrorProblems(fixture, record)
   }
+}
+
+/** True for a progress topic that reports that it waits for a mirror which has failed, or was failed over. */
+function waitsForLostData(fixture: SimulationFixture, { linkId, mirrorTopic }: MirrorRecord): boolean {
+  if (!fixture.has('progress') || mirrorTopic !== progressTopic) return false
+  const view = fixture.engine
+    .listMirrors({ link: 'west', status: undefined })
+    .find(is => is.mirrorTopicName === mirrorTopic)
+  const [, name = ''] = /must not run ahead of (\w+)/.exec(JSON.stringify(view?.health)) ?? []
+  const { state, history = [] } = fixture.witness.durable.mirror(linkId, name) ?? {}
+  return state === 'FAILED' || (state === 'STOPPED' && history.at(-1)?.event === 'failover')
 }
 
 /** The mirrors that are promoted together with this one, directly or through others. */

@@ -4,7 +4,7 @@ import { linkRequest, mirrorRequest } from '../../../src/link/fakes/engine-fixtu
 import { syncingSchemas } from '../../../src/link/fakes/fake-registries.ts'
 import { type Action, needing } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
-import { type LinkName, linkOf, sourceTopicNames, topicNames } from './link-names.ts'
+import { type LinkName, linkOf, progressTopic, sourceTopicNames, topicNames } from './link-names.ts'
 import type { Acknowledged, Promises } from './promises.ts'
 import { watchRecovery } from './recovery-checks.ts'
 
@@ -166,6 +166,7 @@ function requestLink(fixture: SimulationFixture, promises: Promises, name: LinkN
   }
   if (name === 'west' && fixture.has('forwarding')) configs['mirror.produce.forwarding.enable'] = 'true'
   if (name === 'west' && fixture.has('schemas')) Object.assign(configs, syncingSchemas)
+  if (name === 'west' && fixture.has('progress')) configs['mirror.progress.topics'] = progressTopic
   if (name === 'east') {
     configs['auto.create.mirror.topics.enable'] = 'true'
     configs['auto.create.mirror.topics.filters'] = filters.topics

@@ -4,6 +4,7 @@
  */
 import { listed } from '../../../core/listed.ts'
 import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
+import type { FetchedBatches } from '../../ports/index.ts'
 
 export interface ProgressLimit {
   /** The partition may be mirrored up to this offset. */
@@ -27,8 +28,10 @@ export class ProgressGate {
   }
 
   /** The fetched bytes that may be appended, or undefined if the first batch must wait. */
-  admitted(records: Buffer): Buffer | undefined {
+  admitted({ records, fetchOffset, highWatermark }: FetchedBatches): Buffer | undefined {
     const limit = this.#limit()
+    // A throttled or full response has no whole batch, and must not look like the end of the wait.
+    if (limit && limit.offset <= fetchOffset && fetchOffset < highWatermark) return undefined
     const bytes = limit ? bytesBelow(records, limit.offset) : records.length
     if (bytes === 0 && records.length > 0) return undefined
     this.#closedSinceMs = undefined

@@ -128,8 +128,11 @@ export class RecoveryPoints {
         round.ends.set(record.topicId, { offsets, skippedMs: lastSkipMs(record) })
       },
     })
+    if (errors.length === 0) return errors
     // It would blame every topic for an outage of the source.
-    if (mirrors.length > 0 && errors.length === mirrors.length) term.rounds = term.rounds.filter(each => each !== round)
+    if (errors.length === mirrors.length && progress.size === 0)
+      term.rounds = term.rounds.filter(each => each !== round)
+    else term.unsaved = 'change'
     return errors
   }
 
