@@ -17,6 +17,7 @@ import { findCollisions, highestIssuedId, type ProducerCollision, skipProducerId
 import { retentionAtRisk } from './retention-risk.ts'
 import { topicsWithoutRunningNodes } from './running-nodes.ts'
 import { planTopic, type TopicPlan } from './topic-plan.ts'
+import { uncoveredGroupWarnings } from './uncovered-groups.ts'
 import { awaitWritable, unfenceTopic } from './unfence-topic.ts'
 
 export interface KillSwitchRequest {
@@ -117,6 +118,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
     })
   for (const { name, plan, keepsDeny } of topics)
     warnings.push(...(plan?.warnings ?? []), ...(keepsDeny ? [`${keptDenyText(`"${name}"`)}.`] : []))
+  warnings.push(...uncoveredGroupWarnings(state, new Set(topics.flatMap(({ name, plan }) => (plan ? name : [])))))
   return { state, topics, collisions, warnings }
 }
 
