@@ -15,6 +15,7 @@ import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { writeProperties } from '../../support/properties-file.ts'
+import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { type SourceTopic, sourceTopics } from '../../support/scenarios/source-topics.ts'
@@ -235,6 +236,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       const { source, there, here } = fixture
       const offsets = { 'busy-0': 3, 'busy-5': 1 }
       await assertGroupSynced(offsets)
+      await awaitRecoveryPoint(runningNode().rest, LINK, [topic])
       await there.produce(topic, { transaction: { id: 'lost', end: 'open' }, generate: { count: 60, keys: 60 } })
       await assertMirrored(topic)
       const [committed, ranges] = await Promise.all([readCommitted(there, topic), rangesOf(there, topic)])

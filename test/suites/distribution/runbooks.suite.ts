@@ -10,6 +10,7 @@ import { eventually } from '../../support/eventually.ts'
 import { installedPackage } from '../../support/installed-package.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { Opened } from '../../support/opened.ts'
+import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import type { Application } from '../../support/runbooks/application.ts'
 import { quotedIn, removalOf, stepsOf } from '../../support/runbooks/runbook-commands.ts'
@@ -273,6 +274,7 @@ async function recover(site: Site, own: Opened, name: string): Promise<void> {
     await run(move, steps.createLink)
     await awaitCopy(move)
     await awaitSyncedOffsets(move)
+    await awaitRecoveryPoint(move.to.rest, 'from-old', move.app.topics)
   })
   await site.source.process.kill()
   try {

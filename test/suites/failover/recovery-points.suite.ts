@@ -9,7 +9,6 @@ import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import type { AlterMirrorsResponse } from '../../../src/rest/schemas/mirrors.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
@@ -28,6 +27,7 @@ import {
   startApplications,
   startInput,
 } from '../../support/recovery/applications.ts'
+import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
 import { startLaggingLine } from '../../support/recovery/lagging-line.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { kafkaSide, type ModeDestination, startBothModes, startClientMode } from '../../support/scenarios/both-modes.ts'
@@ -140,11 +140,7 @@ async function mirrorEverything(name: string, node: LockstepNode, bootstrap: str
   await eventually(async () => deepEqual([...new Set((await syncedOffsets(node)).map(row => row.group_id))], GROUPS), {
     intervalMs: 500,
   })
-  const syncedMs = Date.now()
-  await eventually(async () => {
-    const { recovery_point: point } = (await node.rest.call('GET', '/links/old')) as LinkData
-    ok((point?.time_ms ?? 0) > syncedMs, JSON.stringify(point))
-  })
+  await awaitRecoveryPoint(node.rest, 'old')
 }
 
 async function syncedOffsets({ rest }: LockstepNode) {

@@ -2,10 +2,11 @@
 // and the suite of rehearsals.
 import { ok, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
+import type { Opened } from '../opened.ts'
 import { batchField, dumpLog } from '../scenarios/logs.ts'
 import { checkAccess, goOnAtMirror, judge, type Outcome } from './aftermath.ts'
 import type { Deliveries } from './deliveries.ts'
-import { recomputeAtMirror, startJob } from './job.ts'
+import { recomputeAtMirror, startJob, withholdOutput } from './job.ts'
 import { LINK } from './rehearsal-fixture.ts'
 import type { Report } from './report.ts'
 import {
@@ -19,15 +20,22 @@ import {
   readBy,
   recordsOf,
   rehearse,
+  runLoad,
   SESSIONS,
 } from './running-rehearsal.ts'
 
 /** Throws where the rehearsal itself cannot go on; promises that were not kept are in the report. */
-export const rehearseDisaster = (options: RehearsalOptions): Promise<Report> => rehearse(options, loseSource)
+export const rehearseDisaster = (options: RehearsalOptions): Promise<Report> =>
+  rehearse(options, async rehearsal => {
+    // The load leaves a transaction open, which holds the recovery point back from then on.
+    const job = await rehearsal.notes.phase('a job starts', () => startJob(rehearsal))
+    return loseSource(rehearsal, job).finally(() => job.close())
+  })
 
-async function loseSource(rehearsal: RunningRehearsal): Promise<Report> {
+async function loseSource(rehearsal: RunningRehearsal, job: Opened): Promise<Report> {
   const { fixture, notes, producers, options } = rehearsal
-  const job = await notes.phase('a job starts', () => startJob(rehearsal))
+  await notes.phase('load', () => runLoad(rehearsal))
+  await notes.phase("the job's output falls behind", () => withholdOutput(rehearsal))
   const open = (await producers.summary(SESSIONS.load)).transactions.OPEN ?? 0
   ok(open > 0, 'a transaction is open')
   await notes.phase('a failover is tried dry', async () => {
@@ -66,7 +74,7 @@ async function loseSource(rehearsal: RunningRehearsal): Promise<Report> {
     'own look at offsets in between, left out of both, ms': inspectedMs,
     'records written on at the mirror': after.records,
     'records read again': sum(outcome.groups.map(row => row.reread)),
-    'of those committed at the source but not yet synced': sum(outcome.groups.map(row => row.rereadCommitted)),
+    'of those committed at the source, after the recovery point': sum(outcome.groups.map(row => row.rereadCommitted)),
   })
   const { phases, figures: results, faults } = notes
   const { topics, groups } = outcome

@@ -1,14 +1,14 @@
 /** A job that turns orders into invoices during the disaster rehearsal, to show what a failover lets it compute again. */
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import { retryingKafkaJs } from '../clients/kafkajs.ts'
 import { eventually } from '../eventually.ts'
 import { Opened } from '../opened.ts'
 import { valuesOf } from '../recovery/applications.ts'
+import { awaitRecoveryPoint } from '../recovery/await-point.ts'
 import { startCopyJob } from '../recovery/copy-job.ts'
 import { LINK } from './rehearsal-fixture.ts'
-import { committedBy, type RunningRehearsal } from './running-rehearsal.ts'
+import { committedBy, must, type RunningRehearsal } from './running-rehearsal.ts'
 
 const JOB = { group: 'job', from: 'job-orders', to: 'job-invoices' }
 
@@ -24,16 +24,22 @@ export async function startJob({ fixture }: RunningRehearsal): Promise<Opened> {
       await mirror.describe(JOB.to)
       ok((await committedBy(mirror, JOB.group))[`${JOB.from}-0`])
     })
-    const syncedMs = Date.now()
-    await eventually(async () => {
-      const { recovery_point: point } = (await node.rest.call('GET', `/links/${LINK}`)) as LinkData
-      ok((point?.time_ms ?? 0) > syncedMs, JSON.stringify(point))
-    })
+    await awaitRecoveryPoint(node.rest, LINK)
     return opened
   } catch (error) {
     await opened.close()
     throw error
   }
+}
+
+/** Pauses the mirror of the invoices, and resolves when a commit beyond its end has been synced. */
+export async function withholdOutput({ fixture }: RunningRehearsal): Promise<void> {
+  await must(fixture, 'mirror', 'pause', JOB.to, '--link', LINK)
+  const [invoices] = (await fixture.mirror.describe(JOB.to)).partitions
+  await eventually(async () => {
+    const committed = (await committedBy(fixture.mirror, JOB.group))[`${JOB.from}-0`] ?? 0
+    ok(committed > (invoices?.highWatermark ?? 0) + 100)
+  })
 }
 
 async function startOrders(bootstrap: string) {
@@ -69,10 +75,11 @@ export async function recomputeAtMirror({ fixture: { mirror }, notes }: RunningR
   const [before, after] = [new Set(mirrored), new Set(invoices)]
   const missing = orders.filter(order => !after.has(order)).length
   notes.expect(missing === 0, `${missing} mirrored orders have no invoice`)
+  const recomputed = orders.filter(order => !before.has(order) && after.has(order)).length
+  notes.expect(recomputed > 0, 'no invoice was recomputed')
   return {
     'job: mirrored orders': orders.length,
-    'job: invoices that were lost and recomputed': orders.filter(order => !before.has(order) && after.has(order))
-      .length,
+    'job: invoices that were lost and recomputed': recomputed,
     'job: invoices that were repeated': invoices.slice(mirrored.length).filter(order => before.has(order)).length,
     'job: mirrored orders without an invoice': missing,
   }

@@ -15,6 +15,7 @@ import {
   readBy,
   recordsOf,
   rehearse,
+  runLoad,
   SESSIONS,
 } from './running-rehearsal.ts'
 
@@ -23,6 +24,7 @@ export const rehearseMigration = (options: RehearsalOptions): Promise<Report> =>
 
 async function migrate(rehearsal: RunningRehearsal): Promise<Report> {
   const { fixture, notes, producers, options } = rehearsal
+  await notes.phase('load', () => runLoad(rehearsal))
   await notes.phase('link is looked at', () => inspectBefore(rehearsal))
   const load = await notes.phase('producers are stopped', () => producers.stop(SESSIONS.load))
   const before = await notes.phase('consumers are stopped', () => readBy(fixture, 'source', 'stop'))

@@ -71,7 +71,7 @@ export async function rehearse(
   }
 }
 
-/** Sets everything up to the point where producers and consumers are at work at the source. */
+/** Sets everything up to the point where the load can start. */
 async function prepareRehearsal(
   notes: Notes,
   options: RehearsalOptions,
@@ -87,9 +87,7 @@ async function prepareRehearsal(
   const ended = await notes.phase('source is filled', () => fillSource(bare))
   await notes.phase('link is created', () => createLink(bare))
   await notes.phase('mirrors are created and catch up', () => waitUntilCaughtUp(bare))
-  const rehearsal = { ...bare, ended }
-  await notes.phase('load', () => runLoad(rehearsal))
-  return rehearsal
+  return { ...bare, ended }
 }
 
 type BareRehearsal = Omit<RunningRehearsal, 'ended'>
@@ -186,7 +184,7 @@ async function waitUntilCaughtUp({ fixture, names }: BareRehearsal): Promise<voi
 }
 
 /** Producers and consumers work; meanwhile some groups are set back. */
-async function runLoad({ fixture, options, groups, writers, producers }: RunningRehearsal): Promise<void> {
+export async function runLoad({ fixture, options, groups, writers, producers }: RunningRehearsal): Promise<void> {
   const { size } = options
   await producers.start(SESSIONS.load, writers, fixture.source)
   await startReaders({ fixture, groups }, 'source', fixture.source)

@@ -135,8 +135,13 @@ export class MirrorLink {
   }
 
   /** A verb on the named mirrors, or on those that match; a refused topic is a row. */
-  async tryAlter(action: string, which: readonly string[] | { readonly pattern: string }): Promise<AlterMirrorRow[]> {
-    const body = 'pattern' in which ? { mirror_topic_name_pattern: which.pattern } : { mirror_topic_names: which }
+  async tryAlter(
+    action: string,
+    which: readonly string[] | { readonly pattern: string },
+    options: object = {},
+  ): Promise<AlterMirrorRow[]> {
+    const topics = 'pattern' in which ? { mirror_topic_name_pattern: which.pattern } : { mirror_topic_names: which }
+    const body = { ...topics, ...options }
     const response = await this.#node.rest.call('POST', `/links/${this.name}/mirrors:${action}`, body)
     return (response as { readonly data: AlterMirrorRow[] }).data
   }

@@ -4,6 +4,7 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { eventually } from '../eventually.ts'
 import { sourceVersion } from '../kafka/jars.ts'
+import { awaitRecoveryPoint } from '../recovery/await-point.ts'
 import { skipWithout } from '../requirements.ts'
 import type { DestinationPlan } from './destination.ts'
 import { oneByOne } from './directory-content.ts'
@@ -138,7 +139,10 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
     await produce(sides.source, 10, 14)
     await waitUntilInSync(sides, topic)
     const start = await inSync('workers')
-    if (stop === 'failover') await cluster.node(1).kill()
+    if (stop === 'failover') {
+      await awaitRecoveryPoint(fixture.node.rest, link.name)
+      await cluster.node(1).kill()
+    }
     await link.must(stop, [topic])
     await link.waitForStatus(topic, 'STOPPED')
     deepStrictEqual(await startsAt(sides.mirror, 'workers'), { 'jobs-0': start })
