@@ -1,3 +1,4 @@
+/** The kill switch reads the recovery points from the stored link state. */
 import { deepEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { RecoveryFixture } from '../link/fakes/recovery-fixture.ts'

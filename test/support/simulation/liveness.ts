@@ -51,7 +51,7 @@ export function* livenessProblems(fixture: SimulationFixture): Generator<string>
 }
 
 /** True for a progress topic that reports that it waits for a mirror which has failed, or was failed over. */
-function waitsForLostData(fixture: SimulationFixture, { linkId, mirrorTopic }: MirrorRecord): boolean {
+export function waitsForLostData(fixture: SimulationFixture, { linkId, mirrorTopic }: MirrorRecord): boolean {
   if (!fixture.has('progress') || mirrorTopic !== progressTopic) return false
   const view = fixture.engine
     .listMirrors({ link: 'west', status: undefined })

@@ -13,6 +13,7 @@ import { forwardedProducerId, localProducerId } from '../../../src/protocol/batc
 import { ErrorCode } from '../../../src/protocol/errors.ts'
 import type { CutoverWatch } from './cutovers.ts'
 import type { SimulationFixture } from './fixture.ts'
+import { waitsForLostData } from './liveness.ts'
 
 interface Producer {
   readonly record: MirrorRecord
@@ -162,7 +163,8 @@ export class Producers {
     if (producers.length > 0) await clock.advance(2 * requestMs)
     return producers.flatMap(({ record: { linkId, mirrorTopic }, acknowledged }, index) => {
       const record = witness.durable.mirror(linkId, mirrorTopic)
-      if (record?.state !== 'ACTIVE') return []
+      // A forwarded record is acknowledged once it is mirrored.
+      if (record?.state !== 'ACTIVE' || waitsForLostData(this.#fixture, record)) return []
       return acknowledged.length === before[index]
         ? `${mirrorTopic} forwards no records`
         : [...this.#lossProblems(record)]
