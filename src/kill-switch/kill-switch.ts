@@ -8,6 +8,7 @@ import { LinkConfigs } from '../link/config/link-configs.ts'
 import { copiedTopicConfigsOf } from '../link/config/topic-rules.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { keptDenyText, keptFenceAcls } from '../link/tasks/acls/fence-acls.ts'
+import { uncoveredGroupWarnings } from '../link/tasks/recovery/uncovered-groups.ts'
 import { AclPermission, aclKey } from '../metadata/acl.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { HostCluster, HostTopic } from './host-cluster.ts'
@@ -17,7 +18,6 @@ import { findCollisions, highestIssuedId, type ProducerCollision, skipProducerId
 import { retentionAtRisk } from './retention-risk.ts'
 import { topicsWithoutRunningNodes } from './running-nodes.ts'
 import { planTopic, type TopicPlan } from './topic-plan.ts'
-import { uncoveredGroupWarnings } from './uncovered-groups.ts'
 import { awaitWritable, unfenceTopic } from './unfence-topic.ts'
 
 export interface KillSwitchRequest {
@@ -118,7 +118,8 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
     })
   for (const { name, plan, keepsDeny } of topics)
     warnings.push(...(plan?.warnings ?? []), ...(keepsDeny ? [`${keptDenyText(`"${name}"`)}.`] : []))
-  warnings.push(...uncoveredGroupWarnings(state, new Set(topics.flatMap(({ name, plan }) => (plan ? name : [])))))
+  const released = new Set(topics.flatMap(({ name, plan }) => (plan ? name : [])))
+  for (const link of state.links()) warnings.push(...uncoveredGroupWarnings(state, link, { topics: released }).values())
   return { state, topics, collisions, warnings }
 }
 

@@ -12,8 +12,11 @@ export const takesRecoveryPoints = (configs: LinkConfigs): boolean =>
     configs.must(PROGRESS_KEY).length > 0 ||
     configs.value(OBJECTIVE_KEY) !== undefined)
 
+/** The property takes the name on either cluster. */
 export const isProgressTopic = (configs: LinkConfigs, sourceTopic: string): boolean =>
-  configs.must(PROGRESS_KEY).includes(sourceTopic)
+  configs
+    .must(PROGRESS_KEY)
+    .some(name => name === sourceTopic || name === configs.must('cluster.link.prefix') + sourceTopic)
 
 /** The usual names of Kafka Connect's `offset.storage.topic`, also with Debezium, Strimzi and MSK Connect. */
 const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_.]|$)|^mm2-offsets\./i

@@ -8,6 +8,10 @@ import type { DatedCommit, WrittenOffset } from './records/group-offsets-record.
 /** Stands for the time before a group's first commit in a partition. A failover raises it to the log start offset. */
 export const NO_COMMIT: DatedCommit = { offset: 0, metadata: '', sinceMs: 0 }
 
+/** A commit that an earlier release has stored has no time either. At offset 0, it has the same effect. */
+export const isBeforeFirstCommit = (commit: DatedCommit | undefined): boolean =>
+  commit?.offset === NO_COMMIT.offset && commit.sinceMs === NO_COMMIT.sinceMs
+
 /** Bounds the state record of a group with many partitions. Each partition keeps its oldest commit in any case. */
 const COMMITS_PER_GROUP_MAX = 4096
 

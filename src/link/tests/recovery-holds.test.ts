@@ -40,6 +40,26 @@ test('the log start offset follows once the recovery point has advanced, or the 
   deepEqual(limited.boundsOf('orders'), [400, 400])
 })
 
+test('a failover warns if the records of its recovery point were deleted after the limit', async () => {
+  const fixture = await purgedWhileLagging({ 'consumer.offset.rewind.max.ms': '100000' })
+  await fixture.pass(40)
+  for (const validateOnly of [true, false]) {
+    const { warnings = [] } = await fixture.failOver({ validateOnly, useRecoveryPoint: true })
+    match(warnings.join('\n'), /^These groups cannot return to the recovery point, .*: billing\. Output .* again\.$/)
+  }
+})
+
+test('a failover warns if the restored retention can delete the kept records', async () => {
+  const fixture = await purgedWhileLagging()
+  const isWarned = async (keepRetention = false) => {
+    const { warnings = [] } = await fixture.failOver({ validateOnly: true, keepRetention })
+    return /retention of 'orders' can delete the records that its groups are to repeat/.test(warnings.join())
+  }
+  equal(await isWarned(), false)
+  for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.bytesAtRisk = 5
+  deepEqual([await isWarned(), await isWarned(true)], [true, false])
+})
+
 test('an abandoned group delays a deletion by one round', async () => {
   const fixture = await RecoveryFixture.start()
   commitAtSource(fixture, 'abandoned', { 'orders/0': 5 })
@@ -116,6 +136,24 @@ test('a progress topic never runs ahead of the data, with or without the offset 
   }
 })
 
+test('a progress topic waits for a new source topic that the link mirrors automatically', async () => {
+  const topicFilters = [{ name: 'table-', patternType: 'PREFIXED', filterType: 'INCLUDE' }]
+  const creating = {
+    'auto.create.mirror.topics.enable': 'true',
+    'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters }),
+  }
+  const fixture = await RecoveryFixture.start({ ...PROGRESS, ...creating }, ['connect-offsets'])
+  fixture.source.addTopic('table-2', 1)
+  fixture.source.stalled.add('table-2')
+  fixture.write('table-2', 300)
+  poll(fixture)
+  await fixture.pass(5, 1)
+  deepEqual(fixture.boundsOf('connect-offsets'), [0, 0])
+  fixture.source.stalled.clear()
+  await fixture.pass(5, 1)
+  deepEqual([fixture.boundsOf('table-2')?.[1], fixture.boundsOf('connect-offsets')?.[1]], [300, 1])
+})
+
 test('a progress topic does not pass a topic that was just failed over', async () => {
   const fixture = await RecoveryFixture.start(PROGRESS, ['connect-offsets'])
   fixture.source.stalled.add('invoices')
@@ -136,7 +174,7 @@ test('a progress topic is promoted together with its data', async () => {
 })
 
 test('the property is suggested for a topic that looks like the offsets topic of Connect', async () => {
-  const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'dbz_offsets' })
+  const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'dbz_offsets,misspelled' })
   const suggested: string[] = []
   for (const topic of ['connect-offsets', 'my_connect_offsets', 'dbz_offsets', 'carbon-offsets', 'connect-configs']) {
     fixture.source.addTopic(topic, 1)
@@ -147,4 +185,5 @@ test('the property is suggested for a topic that looks like the offsets topic of
   const request = { selection: { names: ['connect-offsets'] }, validateOnly: true }
   const [row] = await fixture.engine.alterMirrors('west', 'failover', request)
   match(row?.warnings?.join() ?? '', /Add it to the link property mirror\.progress\.topics/)
+  match(row?.warnings?.join() ?? '', /does not mirror: misspelled\./)
 })

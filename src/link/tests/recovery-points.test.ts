@@ -1,5 +1,5 @@
 /** A failover returns the groups to the newest point at which their output was mirrored. */
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
@@ -41,7 +41,12 @@ test('a group returns to the commit whose output is mirrored, with or without th
     }
     deepEqual([fixture.offsetOf(), fixture.boundsOf('orders')], [100, [0, 400]])
     equal(fixture.cluster.groups.get('billing')?.offsets.get('orders/0')?.metadata, 'of billing')
-    deepEqual(fixture.engine.listGroupOffsets('west'), [], 'the rewound offset is not reported as synced')
+    const [{ state, sourceOffset, syncedOffset } = {}] = fixture.engine.listGroupOffsets('west')
+    deepEqual([state, sourceOffset, syncedOffset], ['STOPPED', 400, 100])
+    match(
+      fixture.engine.describeMirror('west', 'orders').reason ?? '',
+      /^stopped by failover with the recovery point of 2/,
+    )
   }
 })
 
@@ -100,7 +105,7 @@ test('a mirror that is behind for an hour leaves recent recovery points to the o
 
 test('beyond the limit, the groups keep their latest offsets unless the request says otherwise', async () => {
   const cases = [
-    [{}, 410, /recovery point is 2 min older, which exceeds consumer.offset.rewind.max.ms\..*: invoices\. Output/],
+    [{}, 410, /are 2 min newer than the recovery point\. The limit is 100 s .*: invoices\. Output/],
     [{ useRecoveryPoint: true }, 100, /Groups resume from the recovery point/],
     [{ useLatestOffsets: true }, 410, /latest offsets, as requested\..*: invoices\. Output .* may be missing/],
   ] as const
@@ -187,10 +192,13 @@ test('a group whose first commit is newer than the recovery point returns to the
   fixture.work(300)
   commitAtSource(fixture, 'new', { 'orders/0': 400 })
   await fixture.pass(30)
-  deepEqual(repeats(await fixture.failOver()), [
+  const row = await fixture.failOver()
+  deepEqual(repeats(row), [
     ['billing', 300],
     ['new', 360],
   ])
+  match(warnings(row), /had no commit then, and resume at the log start offset: new\./)
+  doesNotMatch(warnings(row), /may be missing/)
   equal(fixture.offsetOf('new'), 40)
 })
 
@@ -257,6 +265,45 @@ test('a mirror that is newer than the recovery point is named', async () => {
   equal(fixture.offsetOf(), 100)
 })
 
+test('a mirror in its first copy is named although no group has committed since', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.addTopic('refunds', 1)
+  fixture.write('refunds', 50)
+  fixture.source.stalled.add('refunds')
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  await fixture.pass(35)
+  const row = await fixture.failOver({}, ['orders', 'invoices', 'refunds'])
+  match(warnings(row), /newer than the recovery point: refunds\. Output .* may be missing/)
+})
+
+test('a request that omits a topic of an earlier failover is told what that topic lacks', async () => {
+  for (const fixture of [await lagging(), await RecoveryFixture.start()]) {
+    await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['invoices'] }, validateOnly: false })
+    const isWarned = /earlier failover left out records of these topics: invoices\./.test(
+      warnings(await fixture.failOver({}, ['orders'])),
+    )
+    equal(isWarned, fixture.offsetOf() === 400)
+  }
+})
+
+test('a failover names the groups that the link no longer syncs, and an option without effect', async () => {
+  const others = JSON.stringify({ groupFilters: [{ name: 'other', patternType: 'LITERAL', filterType: 'INCLUDE' }] })
+  const reset = /'orders' are not rewound, .*: "billing" to 100 in partition 0\.$/m
+  const cases = [
+    ['consumer.offset.group.filters', others, [reset]],
+    ['consumer.offset.sync.enable', 'false', [reset, /No group is rewound, because the link does not sync/]],
+    ['consumer.offset.rewind.max.ms', '0', [/^No group is rewound, because consumer.offset.rewind.max.ms is 0\.$/]],
+  ] as const
+  for (const [name, value, expected] of cases) {
+    const fixture = await lagging()
+    await fixture.engine.alterLinkConfigs('west', [{ name, operation: 'SET', value }], { validateOnly: false })
+    await fixture.pass(35)
+    const text = warnings(await fixture.failOver({ useRecoveryPoint: true }))
+    for (const warning of expected) match(text, warning)
+    equal(fixture.offsetOf(), 400)
+  }
+})
+
 test('a link shows the age of its recovery point, what holds it back, and a missed objective', async () => {
   const fixture = await RecoveryFixture.start({ 'recovery.point.objective.ms': '90000' })
   const shown = () => {
@@ -269,7 +316,7 @@ test('a link shows the age of its recovery point, what holds it back, and a miss
   fixture.work(1)
   await fixture.pass(100)
   const message =
-    'the recovery point is 105 s old, and the objective is 90 s. Check the mirrors that hold it back: invoices'
+    'the recovery point is 105 s old, and the objective is 90 s. Check the lag and the open transactions of the mirrors that hold it back: invoices'
   deepEqual(shown(), [105, ['invoices'], message])
   ok((fixture.engine.lagHistory.samples('west').at(-1)?.recoveryPointAgeMs ?? 0) > 100_000)
   fixture.source.stalled.clear()

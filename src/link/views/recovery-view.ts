@@ -40,7 +40,9 @@ export function missedObjective({ ageMs, objectiveMs, heldBackBy, error }: Recov
   const age = ageMs === null ? 'there is no recovery point yet' : `the recovery point is ${durationText(ageMs)} old`
   const sentences = [
     `${age}, and the objective is ${durationText(objectiveMs)}`,
-    heldBackBy.length > 0 && `Check the mirrors that hold it back: ${listed(heldBackBy)}`,
+    heldBackBy.length > 0 &&
+      `Check the lag and the open transactions of the mirrors that hold it back: ${listed(heldBackBy)}`,
+    heldBackBy.length === 0 && error === null && 'It advances once per consumer.offset.sync.ms, which must be lower',
     error !== null && `The source's end offsets cannot be read: ${error}`,
   ]
   return sentences.filter(Boolean).join('. ')

@@ -51,8 +51,9 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
         ...dryRunWarnings(preview).map(asSentence),
         ...preview.flatMap(row => row.warnings ?? []),
       ])
-      const sentences = [...prompt(preview, options).filter(Boolean), ...warnings, 'Continue?']
-      if (preview.length > 0) await confirm(context, false, async () => sentences.join(' '))
+      const impact = prompt(preview, options).filter(Boolean).join(' ')
+      const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')
+      if (preview.length > 0) await confirm(context, false, async () => question)
     }
 
     const startMs = performance.now()

@@ -20,7 +20,7 @@ import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
 import { planRecovery } from '../stop/plan-recovery.ts'
-import { reportRecovery, suggestProgressTopics } from '../stop/recovery-report.ts'
+import { reportRecovery, reportUnrewound, suggestProgressTopics } from '../stop/recovery-report.ts'
 import { schemasAtFailover, schemasAtPromote } from '../stop/schema-reports.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
@@ -198,6 +198,7 @@ async function prepareFailover(
   const reports = [
     report,
     plan && (await reportRecovery(context, link.linkId, plan)),
+    reportUnrewound(context, link, { ...request, topics }),
     request.validateOnly ? suggestProgressTopics(context, link.linkId) : undefined,
     withSchemas,
   ]

@@ -16,7 +16,7 @@ import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
-import type { GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
+import type { GroupOffsetStatus, GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
 type Context = Pick<
@@ -162,11 +162,16 @@ async function clampGroup(
   })
   const writes = lowered.flat()
   if (writes.length === 0) return 0
-  // The sync of these partitions has ended. Until its next round, their rows would still report the source's commit.
-  for (const row of writes.flatMap(write => states.of(group, placeText(write)) ?? [])) states.delete(row)
+  // The sync of these partitions has ended. Their rows would otherwise still report the source's commit.
+  const report = (write: GroupOffset, outcome: Partial<GroupOffsetStatus>): void => {
+    const row = states.of(group, placeText(write))
+    if (row) states.set({ ...row, clamped: true, state: 'CLAMPED', reason: 'the mirror is stopping', ...outcome })
+  }
+  for (const write of writes) report(write, { syncedOffset: undefined })
   const next = recordOf(writes, { here: found.offsets, written })
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
   const outcome = await kind.write(admin(), group, writes)
   if (outcome.kind !== 'committed') throw new Error(`the commit was refused: ${outcome.kind}`)
+  for (const write of writes) report(write, { syncedOffset: write.offset })
   return writes.length
 }

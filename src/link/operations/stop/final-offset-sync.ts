@@ -128,8 +128,7 @@ export async function previewOffsetsForFailover(
   return { report, previews: new Map(compared.flatMap(({ records = [] }) => [...records])) }
 }
 
-const REPROCESSING =
-  'Consumers resume from the last synced offsets and process later records again, even with exactly-once semantics.'
+const REPROCESSING = 'Consumers repeat what they have processed since the last sync, even with exactly-once semantics.'
 
 /** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
 function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly string[]) {

@@ -33,6 +33,9 @@ export interface RecoveryPlan {
   readonly heldBackBy: readonly string[]
   /** How much newer than the recovery point the latest commit is. */
   readonly rewindMs: number
+  readonly rewindMaxMs: number
+  /** The topics of earlier failovers that would make the recovery point older. Without any, its time is infinite. */
+  readonly stoppedBefore: { readonly topics: readonly string[]; readonly pointMs: number }
   /** The request's mirrors that the recovery point is about. */
   readonly mirrors: readonly MirrorRecord[]
   /** The synced offsets in the topics that this request stops. */
@@ -54,7 +57,8 @@ export async function planRecovery(
   const { topics, previews, useRecoveryPoint, useLatestOffsets } = request
   const names = new Set(topics)
   const mirrors = points.members().filter(({ mirrorTopic }) => names.has(mirrorTopic))
-  await withDeadline(clock, CHECK_MS, () => points.check(mirrors)).catch(() => {})
+  const stopped = points.members().filter(({ mirrorTopic, state }) => state === 'STOPPED' && !names.has(mirrorTopic))
+  await withDeadline(clock, CHECK_MS, () => points.check([...mirrors, ...stopped])).catch(() => {})
   const { timeMs: pointMs, heldBackBy } = points.pointOf(mirrors)
 
   const running = new Set(topics.filter(topic => holdsSourceLog(desired.mirror(linkId, topic))))
@@ -68,7 +72,11 @@ export async function planRecovery(
   )
   // The limit is about the repeated work. The time since the source was lost adds none.
   const rewindMs = offsets.reduce((max, { latest }) => Math.max(max, latest.sinceMs + 1 - (pointMs ?? 0)), 0)
-  const rewinds = !useLatestOffsets && (useRecoveryPoint === true || rewindMs <= configs.must(REWIND_KEY))
+  const rewindMaxMs = configs.must(REWIND_KEY)
+  const rewinds = !useLatestOffsets && (useRecoveryPoint === true || rewindMs <= rewindMaxMs)
   const choice = pointMs === undefined ? undefined : { pointMs, rewinds }
-  return { request, choice, heldBackBy, rewindMs, mirrors, offsets }
+  const { timeMs: olderMs = 0, heldBackBy: lagging } = points.pointOf([...mirrors, ...stopped])
+  const earlier = olderMs < (pointMs ?? 0) ? lagging.filter(topic => !names.has(topic)) : []
+  const stoppedBefore = { topics: earlier, pointMs: earlier.length > 0 ? olderMs : Number.POSITIVE_INFINITY }
+  return { request, choice, heldBackBy, rewindMs, rewindMaxMs, stoppedBefore, mirrors, offsets }
 }

@@ -1,22 +1,23 @@
 /** Reports the recovery point of a failover or its dry run: what each group repeats, and what may be lost. */
-import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
-import { progressTopicHint, REWIND_KEY } from '../../config/recovery-configs.ts'
+import { PROGRESS_KEY, progressTopicHint, REWIND_KEY } from '../../config/recovery-configs.ts'
+import { syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
-import { commitAt, rewindTarget } from '../../state/earlier-commits.ts'
+import { rewindTarget } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
 import { inWaves } from '../../tasks/groups/group-waves.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'
-import { lastSkipMs } from '../../tasks/recovery/recovery-points.ts'
-import { isNewerThan } from '../../tasks/recovery/round-list.ts'
+import { uncoveredGroupWarnings } from '../../tasks/recovery/uncovered-groups.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { NAMED_TOPICS_MAX } from '../../views/recovery-view.ts'
-import type { RecoveryPlan, SyncedOffset } from './plan-recovery.ts'
+import type { RecoveryPlan, RecoveryRequest, SyncedOffset } from './plan-recovery.ts'
+import { type RecoveredTopic, recoveryWarner } from './recovery-warnings.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'nodes'>
 
@@ -38,7 +39,15 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
   const inUse = await groupsInUse(context, choice?.rewinds ? offsets.filter(isUncovered) : [])
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
-  const warn = warner(plan)
+  const warn = recoveryWarner(plan)
+  // The stop ends the reports.
+  const trailing = new Set(
+    plan.mirrors
+      .filter(record =>
+        record.startOffsets.some((_, partition) => partitionReportOf(context, record, partition)?.trailsLogStart),
+      )
+      .map(({ mirrorTopic }) => mirrorTopic),
+  )
   const recovery = {
     timeMs: choice?.pointMs ?? null,
     isUsed: choice?.rewinds ?? false,
@@ -48,8 +57,10 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
     const record = context.desired.mirror(linkId, row.mirrorTopicName)
     if (!record || row.errorCode !== null) return row
     const foreign = new Set(row.groupOffsets?.filter(({ state }) => FOREIGN_STATES.has(state)).map(each => each.group))
-    const own = (byTopic.get(row.mirrorTopicName) ?? []).filter(({ group }) => !inUse.has(group) && !foreign.has(group))
-    const repeats = repeatsByGroup(row, own, offset => resumption(offset, record))
+    const own = (byTopic.get(row.mirrorTopicName) ?? [])
+      .filter(({ group }) => !inUse.has(group) && !foreign.has(group))
+      .map(offset => ({ ...offset, resumesAt: resumption(offset, record) }))
+    const repeats = repeatsByGroup(row, own)
     const groupOffsets = row.groupOffsets?.map(
       (each): GroupOffsetAge => ({
         ...each,
@@ -57,17 +68,42 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
         repeatedRecords: repeats.get(each.group) ?? null,
       }),
     )
-    const warnings = [...(row.warnings ?? []), ...warn(record, own.filter(isUncovered))]
+    const mayExpire = trailing.has(record.mirrorTopic) && (row.retentionBytesAtRisk ?? 0) > 0
+    const warnings = [...warn({ record, offsets: own, mayExpire }), ...(row.warnings ?? [])]
     return { ...row, ...(groupOffsets && { groupOffsets }), recovery, warnings }
+  }
+}
+
+/** Warns of the groups that the link no longer syncs, and of an option that has no effect. */
+export function reportUnrewound({ desired, runtime }: Context, link: LinkRecord, request: RecoveryRequest): RowReport {
+  const configs = runtime(link.linkId)?.configs
+  const syncs = configs?.must('consumer.offset.sync.enable')
+  const isSkipped = (configs && syncs && syncedGroups(configs)) || undefined
+  const topics = new Set(request.topics)
+  const running = new Set(request.topics.filter(topic => desired.mirror(link.linkId, topic)?.state !== 'STOPPED'))
+  const ofTopics = uncoveredGroupWarnings(desired, link, { topics, isSkipped })
+  return row => {
+    if (!running.has(row.mirrorTopicName) || row.errorCode !== null) return row
+    const isIgnored = request.useRecoveryPoint && !(syncs && row.recovery)
+    const warnings = [
+      ofTopics.get(row.mirrorTopicName),
+      isIgnored && `No group is rewound, because ${syncs ? `${REWIND_KEY} is 0` : 'the link does not sync offsets'}.`,
+    ].filter(warning => typeof warning === 'string')
+    return warnings.length > 0 ? { ...row, warnings: [...warnings, ...(row.warnings ?? [])] } : row
   }
 }
 
 /** For a dry run, which is the last chance to name the topic in the link's properties. */
 export function suggestProgressTopics({ desired, runtime }: Context, linkId: Uuid): RowReport {
+  const configs = runtime(linkId)?.configs
+  const names = new Set(desired.mirrorsOf(linkId).flatMap(({ sourceTopic, mirrorTopic }) => [sourceTopic, mirrorTopic]))
+  const unknown = configs?.must(PROGRESS_KEY).filter(name => !names.has(name)) ?? []
+  const ofLink = unknown.length > 0 && `${PROGRESS_KEY} names topics that the link does not mirror: ${listed(unknown)}.`
   return row => {
-    const [configs, record] = [runtime(linkId)?.configs, desired.mirror(linkId, row.mirrorTopicName)]
-    const hint = configs && record && row.errorCode === null && progressTopicHint(configs, record.sourceTopic)
-    return hint ? { ...row, warnings: [...(row.warnings ?? []), hint] } : row
+    const record = desired.mirror(linkId, row.mirrorTopicName)
+    if (!configs || !record || row.errorCode !== null) return row
+    const hints = [progressTopicHint(configs, record.sourceTopic), ofLink].filter(hint => typeof hint === 'string')
+    return hints.length > 0 ? { ...row, warnings: [...(row.warnings ?? []), ...hints] } : row
   }
 }
 
@@ -90,17 +126,12 @@ function recorded({ desired }: Context, linkId: Uuid): Resumption {
   }
 }
 
-function repeatsByGroup(
-  { partitions }: AlterMirrorRow,
-  offsets: readonly SyncedOffset[],
-  resumption: (offset: SyncedOffset) => number | undefined,
-): Map<string, number> {
+function repeatsByGroup({ partitions }: AlterMirrorRow, offsets: RecoveredTopic['offsets']): Map<string, number> {
   const ends = new Map(partitions.map(({ partition, stopOffset, endOffset }) => [partition, stopOffset ?? endOffset]))
   const repeats = new Map<string, number>()
-  for (const offset of offsets) {
-    const { group, own, latest } = offset
+  for (const { group, own, latest, resumesAt } of offsets) {
     const committed = Math.min(latest.offset, ends.get(own.partition) ?? latest.offset)
-    repeats.set(group, (repeats.get(group) ?? 0) + Math.max(0, committed - (resumption(offset) ?? committed)))
+    repeats.set(group, (repeats.get(group) ?? 0) + Math.max(0, committed - (resumesAt ?? committed)))
   }
   return repeats
 }
@@ -116,43 +147,4 @@ async function groupsInUse({ destination, clock }: Context, offsets: readonly Sy
     })
   await withDeadline(clock, READ_MS, readAll).catch(() => {})
   return inUse
-}
-
-const RISK = 'Output for records that the groups have committed may be missing, and is not produced again.'
-
-/** The result takes a topic's offsets whose latest commit is newer than the recovery point. */
-function warner(plan: RecoveryPlan): (record: MirrorRecord, uncovered: readonly SyncedOffset[]) => string[] {
-  const { choice, heldBackBy, mirrors } = plan
-  const cause =
-    heldBackBy.length > 0
-      ? `These mirrors lack records that were written before the latest commits: ${listed(heldBackBy)}.`
-      : "The source's end offsets were not read after the latest commits."
-  if (!choice?.rewinds) return (_, uncovered) => (uncovered.length > 0 ? [latestWarning(plan, cause)] : [])
-  const { pointMs } = choice
-  const newer = mirrors.flatMap(each => (isNewerThan(each, pointMs) ? each.mirrorTopic : []))
-  const time = new Date(pointMs).toISOString().replace(/\.\d+Z$/, 'Z')
-  return (record, uncovered) => {
-    if (uncovered.length === 0) return []
-    const unknown = new Set(uncovered.flatMap(({ group, own }) => (commitAt(own, pointMs) ? [] : group)))
-    const gaps = [
-      unknown.size > 0 &&
-        `The link does not know where these groups were at that time: ${listed([...unknown].sort())}.`,
-      newer.length > 0 && `These mirrors are newer than the recovery point: ${listed(newer)}.`,
-      (lastSkipMs(record) ?? 0) >= pointMs && `The source has deleted records of ${record.mirrorTopic} since then.`,
-    ].filter(Boolean)
-    return [
-      `Groups resume from the recovery point of ${time}, and repeat later records. ${cause}`,
-      ...(gaps.length > 0 ? [`${gaps.join(' ')} ${RISK}`] : []),
-    ]
-  }
-}
-
-function latestWarning({ request, choice, rewindMs }: RecoveryPlan, cause: string): string {
-  if (!choice) return `Groups keep their latest offsets, because there is no recovery point. ${cause} ${RISK}`
-  if (request.useLatestOffsets) return `Groups keep their latest offsets, as requested. ${cause} ${RISK}`
-  const remedy = request.previews ? ' To repeat those records, add --use-recovery-point (use_recovery_point).' : ''
-  return (
-    `Groups keep their latest offsets, because the recovery point is ${durationText(rewindMs)} older, ` +
-    `which exceeds ${REWIND_KEY}. ${cause} ${RISK}${remedy}`
-  )
 }

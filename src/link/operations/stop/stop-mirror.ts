@@ -20,6 +20,7 @@ import {
   type StopPointRecord,
 } from '../../state/records/mirror-record.ts'
 import { keptDenyWarnings, keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
+import { pointText } from '../../tasks/recovery/round-list.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { partitionsToKeep, retryWindowNotice } from './retry-window.ts'
@@ -81,12 +82,13 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const notices = retryWindow ? [retryWindowNotice(context, id.linkId, [id.mirrorTopic])] : []
   const denied = keptDenyWarnings(context.desired, context.destination.fence, context.changes.current(id))
   const warnings = [...new Set([...handOver.warnings, ...noticed, ...denied, ...notices])]
+  const point = stopping?.recovery?.rewinds ? ` with the recovery point of ${pointText(stopping.recovery.pointMs)}` : ''
   const suffix = warnings.length === 0 ? '' : `; ${warnings.join('; ')}`
   const record = await context.changes.transition(
     id,
     {
       event: action === 'promote' ? 'caughtUp' : 'failover',
-      reason: `stopped by ${reversal && action === 'promote' ? 'reverse' : action}${overlaps(stopPoints)}${suffix}`,
+      reason: `stopped by ${reversal && action === 'promote' ? 'reverse' : action}${point}${overlaps(stopPoints)}${suffix}`,
     },
     stopped => (retryWindow ? { ...stopped, retryWindow } : stopped),
   )

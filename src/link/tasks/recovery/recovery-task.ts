@@ -9,10 +9,11 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
 import type { SourceCluster } from '../../ports/index.ts'
+import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import { taskErrorOf } from '../sync-task.ts'
+import { type SyncTask, taskErrorOf } from '../sync-task.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
 import { readSourceEnds } from './source-ends.ts'
 
@@ -23,7 +24,9 @@ interface RecoveringLink {
   readonly source: SourceCluster
   readonly configs: LinkConfigs
   readonly health: LinkHealth
+  readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
   mirror(mirrorTopic: string): MirrorTopic | undefined
+  task(name: 'AutoCreateMirror'): SyncTask | undefined
 }
 
 const POLL_MS = { min: 100, max: 2000 }
@@ -97,16 +100,19 @@ export class RecoveryTask {
   async #beginIfDue(signal: AbortSignal): Promise<void> {
     const { source, configs, linkId } = this.#link
     const { desired, clock } = this.#parts
-    const progress = new Map<Uuid, readonly number[]>()
+    const read = new Map<Uuid, readonly number[]>()
     const topics = desired.mirrorsOf(linkId).filter(record => isFollowedProgress(configs, record))
     // Records above the high watermark can be replaced by later ones, whose data this round would not cover.
     const errors = await readSourceEnds(topics, {
       source,
       signal,
       includesUnreplicated: false,
-      onEnds: ({ topicId }, ends) => progress.set(topicId, ends),
+      onEnds: ({ topicId }, ends) => read.set(topicId, ends),
     })
-    const hasGrown = progress.entries().some(([topicId, ends]) => String(ends) !== String(this.#progress.get(topicId)))
+    const hasChanged = read.entries().some(([topicId, ends]) => String(ends) !== String(this.#progress.get(topicId)))
+    const hasGrown = hasChanged && (await this.#mirrorNewTopics())
+    signal.throwIfAborted()
+    const progress = hasChanged && !hasGrown ? new Map() : read
     const nowMs = clock.monotonicMs()
     if (!this.#isRequested && !hasGrown && nowMs - this.#begunMs < this.#roundMs) return
     const members = this.#points.members()
@@ -116,6 +122,17 @@ export class RecoveryTask {
     this.#progress = progress
     if (members.length + topics.length === 0) this.#errors = []
     else this.#errors = [...errors, ...(await this.#points.begin(members, { source, signal, progress }))]
+  }
+
+  /**
+   * A position can describe records in a topic that is new at the source, as when a connector finds a new table. Resolves
+   * to false while automatic creation delays such a topic.
+   */
+  async #mirrorNewTopics(): Promise<boolean> {
+    const task = this.#link.task('AutoCreateMirror')
+    if (!task?.isConfigured) return true
+    await task.runNow()
+    return this.#link.autoCreation.settlesInMs === undefined
   }
 
   #bounded(signal: AbortSignal, work: (signal: AbortSignal) => Promise<void>): Promise<void> {

@@ -16,6 +16,8 @@ export function recoveryPointOf(rounds: readonly RecoveryRound[], mirrors: reado
   return { timeMs: rounds[index]?.timeMs, heldBackBy: behind.map(({ mirrorTopic }) => mirrorTopic).sort() }
 }
 
+export const pointText = (pointMs: number): string => new Date(pointMs).toISOString().replace(/\.\d+Z$/, 'Z')
+
 /** A round says nothing about a topic that became a mirror after it. */
 export const isNewerThan = ({ convertedMs, createdTimeMs }: MirrorRecord, pointMs: number): boolean =>
   (convertedMs ?? createdTimeMs) > pointMs

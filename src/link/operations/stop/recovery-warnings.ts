@@ -1,0 +1,91 @@
+/** Words what a failover's recovery point means for the groups of one topic, the possible losses first. Pure. */
+import { durationText } from '../../../core/duration-text.ts'
+import { listed } from '../../../core/listed.ts'
+import { REWIND_KEY } from '../../config/recovery-configs.ts'
+import { commitAt, isBeforeFirstCommit, rewindTarget } from '../../state/earlier-commits.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { lastSkipMs } from '../../tasks/recovery/recovery-points.ts'
+import { isNewerThan, pointText } from '../../tasks/recovery/round-list.ts'
+import type { RecoveryPlan, SyncedOffset } from './plan-recovery.ts'
+
+export interface RecoveredTopic {
+  readonly record: MirrorRecord
+  /** The offsets that the link sets. `resumesAt` is undefined for one that stays at its latest commit. */
+  readonly offsets: readonly (SyncedOffset & { readonly resumesAt: number | undefined })[]
+  /** True if the mirror keeps records that the source has deleted, and its restored retention deletes some. */
+  readonly mayExpire: boolean
+}
+
+const RISK = 'Output for records that the groups have committed may be missing, and is not produced again.'
+
+export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => string[] {
+  const { choice, heldBackBy, mirrors, stoppedBefore } = plan
+  const pointMs = choice?.pointMs ?? 0
+  const cause =
+    heldBackBy.length > 0
+      ? `These mirrors lack records that were written before the latest commits: ${listed(heldBackBy)}.`
+      : "The source's end offsets were not read after the latest commits."
+  const newer = mirrors.flatMap(each => (choice && isNewerThan(each, pointMs) ? each.mirrorTopic : []))
+  const ofNewer = newer.length > 0 && `These mirrors are newer than the recovery point: ${listed(newer)}.`
+  return topic => {
+    if (topic.offsets.length === 0) return []
+    const uncovered = { ...topic, offsets: topic.offsets.filter(({ latest }) => latest.sinceMs >= pointMs) }
+    const isRewound = choice?.rewinds && uncovered.offsets.length > 0
+    const gaps = [...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
+    return [
+      !choice?.rewinds && uncovered.offsets.length > 0 && latestWarning(plan, cause),
+      gaps.length > 0 && `${gaps.join(' ')} ${RISK}`,
+      topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
+        `An earlier failover left out records of these topics: ${listed(stoppedBefore.topics)}. ` +
+          'Groups produce such output again only if the request names those topics too.',
+      ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : []),
+    ].filter(warning => typeof warning === 'string')
+  }
+}
+
+/** The reasons for which a rewind does not restore all output. */
+function gapsOf({ record, offsets }: RecoveredTopic, pointMs: number): (string | false)[] {
+  const unknown = groupsOf(offsets.filter(({ own }) => !commitAt(own, pointMs)))
+  const held = groupsOf(
+    offsets.filter(({ own, latest, resumesAt }) => {
+      const target = rewindTarget(own, pointMs)
+      return target && !isBeforeFirstCommit(target) && target.offset < Math.min(latest.offset, resumesAt ?? 0)
+    }),
+  )
+  return [
+    unknown !== '' && `The link does not know where these groups were at that time: ${unknown}.`,
+    held !== '' && `These groups cannot return to the recovery point, as its records may have been deleted: ${held}.`,
+    (lastSkipMs(record) ?? 0) >= pointMs && `The source has deleted records of ${record.mirrorTopic} since then.`,
+  ]
+}
+
+function rewindWarnings(
+  { record, offsets, mayExpire }: RecoveredTopic,
+  { pointMs, cause }: { readonly pointMs: number; readonly cause: string },
+): (string | false)[] {
+  const rewound = offsets.filter(({ latest, resumesAt = latest.offset }) => resumesAt < latest.offset)
+  if (rewound.length === 0) return []
+  const fromStart = groupsOf(rewound.filter(({ own }) => isBeforeFirstCommit(rewindTarget(own, pointMs))))
+  return [
+    mayExpire &&
+      `The restored retention of '${record.mirrorTopic}' can delete the records that its groups are to repeat. ` +
+        'Keep them with --keep-retention (keep_retention), or raise the retention at once.',
+    `Groups resume from the recovery point of ${pointText(pointMs)}, and repeat later records. ${cause}`,
+    fromStart !== '' &&
+      `These groups had no commit then, and resume at the log start offset: ${fromStart}. ` +
+        'If one of them began at the latest offset, reset it before you start it.',
+  ]
+}
+
+function latestWarning({ request, choice, rewindMs, rewindMaxMs }: RecoveryPlan, cause: string): string {
+  if (!choice) return `Groups keep their latest offsets, because there is no recovery point. ${cause} ${RISK}`
+  if (request.useLatestOffsets) return `Groups keep their latest offsets, as requested. ${cause} ${RISK}`
+  const remedy = request.previews ? ' To rewind the groups, add --use-recovery-point (use_recovery_point).' : ''
+  return (
+    `Groups keep their latest offsets, which are ${durationText(rewindMs)} newer than the recovery point. ` +
+    `The limit is ${durationText(rewindMaxMs)} (${REWIND_KEY}). ${cause} ${RISK}${remedy}`
+  )
+}
+
+const groupsOf = (offsets: readonly SyncedOffset[]): string =>
+  listed([...new Set(offsets.map(({ group }) => group))].sort())
