@@ -76,7 +76,7 @@ test('a failover of what is about to become a mirror asks with what becomes of b
   const { asked } = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west'], 'n')
   match(
     asked[0] ?? '',
-    /^1 pending mirror of link "west" will be cancelled\. This copy ends writable, and .* again\. Continue\?/,
+    /^1 pending mirror of link "west" will be cancelled\.\nThis copy ends writable, and .* again\.\nContinue\?/,
   )
 })
 
