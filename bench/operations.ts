@@ -172,14 +172,15 @@ async function measureRecovery(
   const client = await opened.add(ManyPartitions.connect(source.cluster.bootstrap, plan))
   await client.produce(1)
   await eventually(() => client.commit(groups, 5), POLL)
-  const offsets = async (): Promise<Set<number | null>> => {
+  const groupsAt = async (offset: number): Promise<number> => {
     const { data } = (await rest.call('GET', '/links/far/groups')) as { data: { synced_offset: number | null }[] }
-    return new Set(data.map(row => row.synced_offset))
+    return data.filter(row => row.synced_offset === offset).length
   }
-  await eventually(async () => ok((await offsets()).has(5)), POLL)
+  await eventually(async () => ok((await groupsAt(5)) >= groups * 0.99), POLL)
   await pause(5000)
   source.cluster.node(1).freeze()
   await timed('failover with rewinds', pid, () => failOver(0, half))
+  ok((await groupsAt(3)) >= groups * 0.49, 'the groups were not rewound')
   await limit('0')
   await timed('failover without points', pid, () => failOver(half, plan.topics))
   source.cluster.node(1).thaw()
