@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
+import { ProgressGate } from '../mirror/partition/progress-gate.ts'
 
 /** The job deletes its input once it has committed it, as Kafka Streams does with a repartition topic. */
 function purge(fixture: RecoveryFixture): void {
@@ -134,6 +135,22 @@ test('a progress topic never runs ahead of the data, with or without the offset 
     deepEqual(fixture.boundsOf('connect-offsets'), [0, 2])
     equal(fixture.engine.describeMirror('west', 'connect-offsets').health.level, 'HEALTHY')
   }
+})
+
+test('a response without records does not end the wait of a progress topic', () => {
+  const gate = new ProgressGate(() => ({ offset: 5, waitsFor: () => ['invoices'] }))
+  const bounds = { highWatermark: 6, lastStableOffset: 6, logStartOffset: 0, leaderEpoch: 0, sentMs: 0, receivedMs: 0 }
+  const empty = { ...bounds, fetchOffset: 5, records: Buffer.alloc(0) }
+  equal(gate.admitted(empty), undefined)
+  equal(gate.admitted({ ...empty, highWatermark: 5 }), empty.records)
+})
+
+test('a progress topic names the only other mirror if its source topic is gone', async () => {
+  const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'orders' })
+  fixture.source.topics.delete('invoices')
+  fixture.write('orders', 1)
+  await fixture.pass(20, 1)
+  match(fixture.engine.describeMirror('west', 'orders').health.reasons[0]?.message ?? '', /run ahead of invoices\./)
 })
 
 test('a progress topic waits for a new source topic that the link mirrors automatically', async () => {

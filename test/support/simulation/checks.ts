@@ -13,7 +13,7 @@ import { isForwardedProducerId } from '../../../src/protocol/batches/forwarded-p
 import { CutoverWatch } from './cutovers.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf } from './link-names.ts'
-import { comparison, historyText, isFounded, livenessProblems } from './liveness.ts'
+import { comparison, historyText, isFounded, livenessProblems, waitsForLostData } from './liveness.ts'
 import { type LostRange, prefixProblem } from './prefix.ts'
 import { Producers } from './producers.ts'
 import { ProgressWatch } from './progress-checks.ts'
@@ -102,7 +102,10 @@ export class Checks {
       for (const partition of record.startOffsets.keys()) {
         this.#checkReaders(record, partition, recordProblems)
         const isPromoted = record.history.at(-1)?.event === 'caughtUp'
-        const isFollowing = record.state !== 'STOPPED' && record.failures.every(one => one.partition !== partition)
+        const isFollowing =
+          record.state !== 'STOPPED' &&
+          record.failures.every(one => one.partition !== partition) &&
+          !waitsForLostData(this.#fixture, record)
         if (isPromoted || isFollowing) this.#checkReaders(record, partition, convergenceProblems)
       }
     demandNone(await this.producers.problemsAtEnd())

@@ -9,6 +9,8 @@ import { linkOf, sourceTopicNames } from './link-names.ts'
 import { excludedGroup } from './simulated-cluster.ts'
 
 const groups = ['g-1', 'g-2', excludedGroup] as const
+/** Its commits are current, so a lagging mirror lacks its output. It never runs at the destination. */
+const job = 'g-job'
 
 /** A group, and an offset in some partition of a topic that it could have committed. */
 function someOffset(fixture: SimulationFixture) {
@@ -50,6 +52,18 @@ const sourceActions: readonly Action[] = [
       const { group, offset } = someOffset(fixture)
       fixture.modelOfTopic(offset.topic).commit(group, offset)
       fixture.note(`${group} commits ${offset.offset} in ${offset.topic}-${offset.partition} at the source`)
+    },
+  },
+  {
+    name: 'a job commits all that it can read',
+    weight: 8,
+    act: fixture => {
+      for (const topic of ['orders', 'audit']) {
+        const model = fixture.modelOfTopic(topic)
+        for (const [partition, { highWatermark: offset }] of model.topics.get(topic)?.partitions.entries() ?? [])
+          model.commit(job, { topic, partition, offset, metadata: '' })
+      }
+      fixture.note(`${job} commits at the end of orders and audit at the source`)
     },
   },
   {

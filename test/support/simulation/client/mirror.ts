@@ -250,6 +250,7 @@ export class Mirror {
     const expected = source.committed.get(offset)
     const place = `offset ${offset} of ${source}`
     if (offset < partition.checkedEnd) return
+    const hasConsent = site.plan.has('acceptsFillers') || this.requestedMs.acceptFillers !== undefined
     if (offset >= releasedAt) {
       if (!record || String(record.key) === APPLICATION || this.#admitsLateBatches) return
       assert.fail(`a node has appended ${place} after applications could write`)
@@ -263,12 +264,14 @@ export class Mirror {
       partition.hasRecords = true
       site.count('records')
     } else if (record?.key?.length === 0 && offset < source.start) {
-      const hasConsent = site.plan.has('acceptsFillers') || this.requestedMs.acceptFillers !== undefined
       assert(hasConsent || !partition.hasRecords, `${place} has a filler, which the operator has not accepted`)
       partition.lastFiller = offset
     } else if (expected === undefined && offset < source.lastStableOffset && !record) site.count('markers')
     else if (!record && offset < source.start && offset === this.log(partition).logStartOffset)
       site.count('markers after skipped offsets')
+    // The mirror keeps its older records for the recovery point, so the skipped offsets stay in its log.
+    else if (!record && offset < source.start && hasConsent && site.plan.has('groups'))
+      site.count('markers behind kept records')
     else if (expected === undefined && record?.headers[0]?.key === FILLER_HEADER.key && site.plan.has('tombstones')) {
       assert(this.source.isCompacted && !record.value, `${place} has a filler that compaction does not remove`)
       partition.hasTombstones = true
