@@ -140,7 +140,7 @@ test('a progress topic never runs ahead of the data, with or without the offset 
 test('a response without records does not end the wait of a progress topic', () => {
   const gate = new ProgressGate(() => ({ offset: 5, waitsFor: () => ['invoices'] }))
   const bounds = { highWatermark: 6, lastStableOffset: 6, logStartOffset: 0, leaderEpoch: 0, sentMs: 0, receivedMs: 0 }
-  const empty = { ...bounds, fetchOffset: 5, records: Buffer.alloc(0) }
+  const empty = { ...bounds, replica: 1, isFromLeader: true, fetchOffset: 5, records: Buffer.alloc(0) }
   equal(gate.admitted(empty), undefined)
   equal(gate.admitted({ ...empty, highWatermark: 5 }), empty.records)
 })

@@ -7,7 +7,7 @@ import type { MirrorRecord } from '../../../src/link/state/records/mirror-record
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { openTransactionsOf } from './consumer-view.ts'
 import type { SimulationFixture } from './fixture.ts'
-import { linkOf } from './link-names.ts'
+import { linkOf, progressTopic } from './link-names.ts'
 import type { CommitModel } from './source-model.ts'
 
 /** The last failover request for each topic of a history. */
@@ -34,13 +34,15 @@ export function watchRecovery(fixture: SimulationFixture, topics: readonly strin
     const stopped = rows.filter(({ errorCode }) => errorCode === null)
     const records = stopped.flatMap(({ mirrorTopicName }) => recordOf(mirrorTopicName) ?? [])
     if (request.isShared || records.some(({ state }) => state !== 'STOPPED')) return
+    // A progress topic is held back on purpose, so it does not count as output.
+    const outputs = records.filter(({ mirrorTopic }) => !fixture.has('progress') || mirrorTopic !== progressTopic)
     for (const { mirrorTopicName, groupOffsets = [], warnings = [] } of stopped) {
       const record = recordOf(mirrorTopicName)
       if (warnings.some(text => /may be missing|could not be lowered/.test(text))) fixture.count('declaredLosses')
       else if (record)
         for (const { group, repeatedRecords } of groupOffsets)
           if (typeof repeatedRecords === 'number' && isLeftToLink(fixture, group, requestedMs))
-            judgeGroup(fixture, { group, record, records })
+            judgeGroup(fixture, { group, record, records: outputs })
     }
   }
 }
