@@ -16,7 +16,14 @@ export interface LoadOptions {
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
 /** A broker that does not answer is soon given up, a record is not. */
-export const longWait = { 'request.timeout.ms': '3000', 'delivery.timeout.ms': '180000', 'max.block.ms': '180000' }
+export const longWait = {
+  'request.timeout.ms': '3000',
+  'delivery.timeout.ms': '180000',
+  'max.block.ms': '180000',
+  // The Java producer requests metadata from a broker to which it is connecting. With equal backoffs, it can reconnect to
+  // a frozen leader first for minutes, and never learn of the new one.
+  'retry.backoff.max.ms': '100',
+}
 
 /** Runs until `stop`, which throws what a producer threw. */
 export class Load {
