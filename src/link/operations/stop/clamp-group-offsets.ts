@@ -15,7 +15,7 @@ import { rewindTarget } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
-import { consumerGroupKind, type GroupKind, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
+import { type GroupKind, groupKinds, kindOf } from '../../tasks/groups/group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
@@ -132,10 +132,11 @@ interface Clamp {
   readonly states: GroupSyncStates
 }
 
-/** Tries every group kind. A group has one kind, so the others find no offsets. */
+/** An offset without a source commit has no known kind. A group has one kind, so the other finds no offsets. */
 async function clampEither(context: Context, clamp: Clamp): Promise<number> {
   let count = 0
-  for (const kind of [consumerGroupKind, shareGroupKind])
+  const written = context.desired.groupOffsets(clamp.linkId, clamp.group)
+  for (const kind of new Set(written.flatMap(({ source }) => (source ? kindOf(source) : groupKinds))))
     if (kind.missingHere(context.destination) === undefined) count += await clampGroup(context, { ...clamp, kind })
   return count
 }
