@@ -156,19 +156,27 @@ async function measureLockstep({ source, host, node, java }: Fixture): Promise<v
   source.cluster.node(1).thaw()
 }
 
-/** Every group of the first half is rewound, because one of its mirrors is paused. The second half is the control. */
+/**
+ * Three failovers: a tenth of the topics warms up, and the others are halved. A paused mirror in each of the first two
+ * requests rewinds all their groups. The third is the control.
+ */
 async function measureRecovery(
   { source, node: { rest, pid } }: Pick<Fixture, 'source' | 'node'>,
   failOver: (from: number, to: number) => Promise<void>,
 ): Promise<void> {
   const limit = (value: string): Promise<unknown> =>
     rest.call('PUT', '/links/far/configs/consumer.offset.rewind.max.ms', { value })
+  const warm = Math.floor(plan.topics / 10)
+  const middle = Math.floor((warm + plan.topics) / 2)
+  const paused = namesOf(plan.prefix).slice(warm - 1, warm + 1)
   await limit('0')
   await pause(5000)
   await timed('idle without points', pid, () => pause(Number(values.idle) * 1000))
   await limit('900000')
   await pause(5000)
-  await rest.call('POST', '/links/far/mirrors:pause', { mirror_topic_names: namesOf(plan.prefix).slice(0, 1) })
+  // The first idle period can still include the compiler's work.
+  await timed('idle with points again', pid, () => pause(Number(values.idle) * 1000))
+  await rest.call('POST', '/links/far/mirrors:pause', { mirror_topic_names: paused })
   const client = await opened.add(ManyPartitions.connect(source.cluster.bootstrap, plan))
   await client.produce(1)
   await eventually(() => client.commit(groups, 5), POLL)
@@ -179,10 +187,11 @@ async function measureRecovery(
   await eventually(async () => ok((await groupsAt(5)) >= groups * 0.99), POLL)
   await pause(5000)
   source.cluster.node(1).freeze()
-  await timed('failover with rewinds', pid, () => failOver(0, half))
-  ok((await groupsAt(3)) >= groups * 0.49, 'the groups were not rewound')
+  await failOver(0, warm)
+  await timed('failover with rewinds', pid, () => failOver(warm, middle))
+  ok((await groupsAt(3)) >= groups * 0.54, 'the groups were not rewound')
   await limit('0')
-  await timed('failover without points', pid, () => failOver(half, plan.topics))
+  await timed('failover without points', pid, () => failOver(middle, plan.topics))
   source.cluster.node(1).thaw()
 }
 
