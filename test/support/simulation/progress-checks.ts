@@ -6,7 +6,7 @@ import { progressTopic } from './link-names.ts'
 import type { SourceLog } from './source-log.ts'
 
 interface Snapshot {
-  readonly ends: ReadonlyMap<SourceLog, { readonly offset: number; readonly histories: number }>
+  readonly ends: ReadonlyMap<SourceLog, number>
   /** The topic ids of the mirrors that existed. */
   readonly mirrors: ReadonlySet<Uuid>
 }
@@ -32,7 +32,7 @@ export class ProgressWatch {
         if (data !== progress && snapshot.mirrors.has(data.topicId)) yield* this.#missingData(data, snapshot)
     const logs = [...fixture.source.topics.values()].flatMap(({ partitions }) => partitions)
     this.#snapshots.push({
-      ends: new Map(logs.map(log => [log, { offset: log.logEndOffset, histories: log.histories.length }])),
+      ends: new Map(logs.map(log => [log, log.logEndOffset])),
       mirrors: new Set(mirrors.map(({ topicId }) => topicId)),
     })
   }
@@ -50,7 +50,7 @@ export class ProgressWatch {
         !theirs.batches.some(({ header }) => header.crc === last.crc && header.baseOffset === last.baseOffset)
       )
         return []
-      const isBefore = ({ ends }: Snapshot) => (ends.get(theirs)?.offset ?? Number.POSITIVE_INFINITY) <= last.baseOffset
+      const isBefore = ({ ends }: Snapshot) => (ends.get(theirs) ?? Number.POSITIVE_INFINITY) <= last.baseOffset
       return this.#snapshots.findLast(isBefore) ?? []
     })
   }
@@ -60,11 +60,11 @@ export class ProgressWatch {
     if (logs.length === 0) return
     for (const [partition, theirs] of this.#fixture.sourceOf(data)?.partitions.entries() ?? []) {
       const end = ends.get(theirs)
-      // An unclean election has lost that data at the source too.
-      if (end?.histories !== theirs.histories.length) continue
+      // Until the mirror finds the divergence, it seems to hold the records that replace those of an unclean election.
+      if (end === undefined || theirs.histories.length > 1) continue
       const held = logs[partition]?.logEndOffset ?? 0
-      if (held >= end.offset) this.#fixture.count('coveredProgress')
-      else yield `${progressTopic} is ahead of ${data.mirrorTopic}-${partition}, which ends at ${held} of ${end.offset}`
+      if (held >= end) this.#fixture.count('coveredProgress')
+      else yield `${progressTopic} is ahead of ${data.mirrorTopic}-${partition}, which ends at ${held} of ${end}`
     }
   }
 }
