@@ -3,7 +3,7 @@
 import { Backoff } from '../core/backoff.ts'
 import type { Batcher } from '../core/batcher.ts'
 import type { Clock } from '../core/clock.ts'
-import type { OffsetSpec, SourcePartition, SourceTopic } from '../core/cluster-metadata.ts'
+import type { EndsQuery, OffsetSpec, SourcePartition, SourceTopic, TopicEnds } from '../core/cluster-metadata.ts'
 import type { Random } from '../core/random.ts'
 import { SourceError } from '../core/source-error.ts'
 import { type Uuid, ZERO_UUID } from '../core/uuid.ts'
@@ -35,8 +35,6 @@ export interface SourcePartitionsOptions {
 export interface OffsetQuery {
   readonly spec: OffsetSpec
   readonly isolation: 'read_uncommitted' | 'read_committed'
-  /** With `latest`, returns the leader's log end offset instead of the high watermark. */
-  readonly includesUnreplicated?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -87,8 +85,7 @@ export class SourcePartitions {
     const { spec, isolation, signal } = options
     const timestamp = spec === 'earliest' ? EARLIEST : spec === 'latest' ? LATEST : spec.timestampMs
     const { client, requestTimeoutMs: timeoutMs } = this.#options
-    const replica = options.includesUnreplicated && { replicaId: DEBUGGING_REPLICA }
-    const lookup = { timestamp, isolationLevel: isolation === 'read_committed' ? 1 : 0, timeoutMs, ...replica }
+    const lookup = { timestamp, isolationLevel: isolation === 'read_committed' ? 1 : 0, timeoutMs }
     const list = (partition: number) =>
       this.#atLeader({ topic, partition, signal }, (leader, of) =>
         client.listOffset(leader, { ...of, ...lookup }, signal),
@@ -100,6 +97,22 @@ export class SourcePartitions {
       for (const [partition, end] of ends) found.set(partition, end)
     }
     return found
+  }
+
+  /** The end of every partition. A leader refuses a request that names another epoch than its own. */
+  async topicEnds(topic: string, { includesUnreplicated, signal }: EndsQuery): Promise<TopicEnds> {
+    const { client, describeTopic, remote } = this.#options
+    const known = await describeTopic(topic, signal)
+    const lookup = { timestamp: LATEST, ...(includesUnreplicated && { replicaId: DEBUGGING_REPLICA }) }
+    const ends = known.partitions.map((_, partition) =>
+      this.#atLeader({ topic, partition, signal, known }, async (leader, of) => {
+        if (of.topicId !== known.topicId) throw new SourceError('unknown-topic', `topic ${topic} was recreated`)
+        const offset = await client.listOffset(leader, { ...of, ...lookup }, signal)
+        if (offset < 0) throw new SourceError('retriable', `the ${remote} returned no offset for ${topic}-${partition}`)
+        return { offset, leaderEpoch: of.leaderEpoch }
+      }),
+    )
+    return { topicId: known.topicId, ends: await Promise.all(ends) }
   }
 
   /**
@@ -195,14 +208,15 @@ export class SourcePartitions {
     )
   }
 
+  /** The first attempt uses the `known` metadata, if the caller has just read it. */
   async #atLeader<T>(
-    { topic, partition, signal }: TopicPartition & { signal: AbortSignal | undefined },
+    { topic, partition, signal, known }: TopicPartition & { signal: AbortSignal | undefined; known?: SourceTopic },
     send: (leader: number, partition: Required<TopicPartition>) => Promise<T>,
   ): Promise<T> {
     const { describeTopic, random, retryBackoffMs } = this.#options
     const backoff = new Backoff({ initialMs: retryBackoffMs, maxMs: BACKOFF_MS_MAX, random })
     for (let attempt = 1; ; attempt++) {
-      const described = await describeTopic(topic, signal)
+      const described = known && attempt === 1 ? known : await describeTopic(topic, signal)
       const { leader, leaderEpoch } = knownPartition(described, partition)
       try {
         if (leader < 0)

@@ -33,4 +33,23 @@ export const unwritableOf = (topics: readonly SourceTopic[]): string[] | undefin
     ? undefined
     : topics.flatMap(({ name, mayWrite }) => (mayWrite ? [] : name))
 
+/** After an unclean election, the same offset ends other records, so it is meaningful only with its leader epoch. */
+export interface PartitionEnd {
+  readonly offset: number
+  /** The epoch of the leader that returned the offset, or -1 if the cluster reports none. */
+  readonly leaderEpoch: number
+}
+
+export interface TopicEnds {
+  readonly topicId: Uuid
+  /** Index = partition. */
+  readonly ends: readonly PartitionEnd[]
+}
+
+export interface EndsQuery {
+  /** Returns the leaders' log end offsets instead of the high watermarks. */
+  readonly includesUnreplicated: boolean
+  readonly signal: AbortSignal
+}
+
 export type OffsetSpec = 'earliest' | 'latest' | { readonly timestampMs: bigint }

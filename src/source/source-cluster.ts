@@ -10,6 +10,7 @@ import type { LinkAccess } from '../client/security/link-access.ts'
 import type { DirectoryListener } from '../client/topic-directory.ts'
 import { ByteBudget } from '../core/byte-budget.ts'
 import type { Clock } from '../core/clock.ts'
+import type { EndsQuery, TopicEnds } from '../core/cluster-metadata.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
 import { SilenceWatch } from '../core/silence-watch.ts'
@@ -152,6 +153,10 @@ class KafkaSourceCluster implements SourceCluster {
 
   listOffsets(topic: string, partitions: readonly number[], query: OffsetQuery): Promise<Map<number, number>> {
     return this.#client.listOffsets(topic, partitions, query)
+  }
+
+  topicEnds(topic: string, query: EndsQuery): Promise<TopicEnds> {
+    return this.#client.leaders.topicEnds(topic, query)
   }
 
   /** These reads count against the link's rate limit, as fetches do. */

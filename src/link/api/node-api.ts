@@ -34,6 +34,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly forwardingRefusal?: string | undefined
   /** The log keeps records that the source has deleted, until the recovery point has advanced. */
   readonly trailsLogStart?: boolean | undefined
+  /** The source's leader epoch at the last fetch response. The log had been validated against that leader. */
+  readonly sourceLeaderEpoch?: number | undefined
   /** Other nodes send it only while the mirror is stopping. */
   readonly recentWriters?: RecentWriters | undefined
 }

@@ -14,6 +14,7 @@ const ROUND_TRIPS: Partial<Record<keyof SourceCluster | keyof SourceAdmin, numbe
   logEndOffsets: 2,
   lastTimestamps: 2,
   listOffsets: 2,
+  topicEnds: 2,
   readBatches: 2,
   endOfEpoch: 2,
   listGroups: 2,

@@ -51,6 +51,7 @@ const REQUESTS = [
   'describeTopicConfigs',
   'describeAcls',
   'listOffsets',
+  'topicEnds',
   'listGroups',
   'openTransactions',
 ] as const
@@ -201,6 +202,16 @@ export class FakeSource implements SourceClusterFactory {
         this.afterListOffsets()
         return response
       },
+      topicEnds: async (name, { includesUnreplicated }) => {
+        await this.silence
+        const [topic] = this.#describe([name])
+        if (!topic) throw new SourceError('unknown-topic', `the source has no topic ${name}`)
+        const ends = (this.topics.get(name)?.partitions ?? []).map(({ highWatermark, leaderEpoch }) => {
+          return { offset: highWatermark + (includesUnreplicated ? this.admin.unreplicated : 0), leaderEpoch }
+        })
+        this.afterListOffsets()
+        return { topicId: topic.topicId, ends }
+      },
       readBatches: async (topic, partition, { offset, replica, isolation }) => {
         this.#beforeRequest()
         const leader = this.topics.get(topic)?.partitions[partition]
@@ -304,9 +315,8 @@ export class FakeSource implements SourceClusterFactory {
   }
 
   #offset(topic: string, partition: number, query: Parameters<SourceCluster['listOffsets']>[2]): number {
-    const { spec, isolation, includesUnreplicated } = query
+    const { spec, isolation } = query
     const found = this.topics.get(topic)?.partitions[partition]
-    if (found && includesUnreplicated) return found.highWatermark + this.admin.unreplicated
     if (spec === 'latest' && isolation === 'read_committed' && found?.openSince !== undefined) return found.openSince
     return (spec === 'earliest' ? found?.logStartOffset : found?.highWatermark) ?? -1
   }

@@ -231,13 +231,14 @@ export class MirrorPartition implements FetchSink {
     return offset > log.state().logStartOffset ? log.raiseLogStart(offset, { isBehind: false }) : undefined
   }
 
-  #responded({ highWatermark, lastStableOffset, sentMs, receivedMs }: FetchedBatches): void {
+  #responded({ highWatermark, lastStableOffset, leaderEpoch, sentMs, receivedMs }: FetchedBatches): void {
     const { log, isolation, metrics, owner, clock } = this.#options
     const wallClockMs = Math.round(clock.nowMs() - (clock.monotonicMs() - receivedMs))
     const { logEndOffset } = log.state()
     const isHeldBack =
       isolation === 'read_committed' && lastStableOffset <= logEndOffset && logEndOffset < highWatermark
     metrics.onResponse({ highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset })
+    metrics.sourceLeaderEpoch = leaderEpoch
     owner.onResponse(metrics.partition)
   }
 

@@ -41,7 +41,7 @@ export class RecoveryHolds {
       const mirrors = this.#desired.mirrorsOf(this.#linkId).filter(mirror => lagging.has(mirror.topicId))
       return mirrors.map(({ mirrorTopic }) => mirrorTopic).sort()
     }
-    return { offset: progress?.get(topicId)?.[partition] ?? 0, waitsFor }
+    return { offset: 0, leaderEpoch: -1, ...progress?.get(topicId)?.[partition], waitsFor }
   }
 
   #lowestOffsets(pointMs: number): ReadonlyMap<string, number> {

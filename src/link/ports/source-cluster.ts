@@ -1,6 +1,6 @@
 /** The remote cluster of a link. `src/source` implements it. */
 
-import type { OffsetSpec, SourceBroker, SourceTopic } from '../../core/cluster-metadata.ts'
+import type { EndsQuery, OffsetSpec, SourceBroker, SourceTopic, TopicEnds } from '../../core/cluster-metadata.ts'
 import type { ForwardedBatch, ForwardResult } from '../../core/produce-forwarding.ts'
 import type { AclBinding, ClusterAcls } from './acl-ports.ts'
 import type { IsolationLevel } from './appender.ts'
@@ -62,11 +62,11 @@ export interface SourceCluster extends SourceGroups {
     query: {
       readonly spec: OffsetSpec
       readonly isolation: IsolationLevel
-      /** With `latest`, returns the leader's log end offset instead of the high watermark. */
-      readonly includesUnreplicated?: boolean
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<Map<number, number>>
+  /** Reads the ends of all partitions. Only the signal limits the time, since a timer per topic would be costly. */
+  topicEnds(topic: string, query: EndsQuery): Promise<TopicEnds>
   /**
    * Reads raw batches from `offset` on, at most about `maxBytes`. An empty result proves that the source has no batch
    * at or above `offset`. Rejects if the source withholds records, as it does under a quota.

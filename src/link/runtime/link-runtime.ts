@@ -81,7 +81,17 @@ export class LinkRuntime {
       this.#parts,
     )
     this.#suspensions = new Suspensions(parts.clock)
-    this.groupStates = new GroupSyncStates(new RecoveryPoints(parts, link.linkId, () => this.#configs))
+    this.groupStates = new GroupSyncStates(
+      new RecoveryPoints(parts, {
+        linkId: link.linkId,
+        configs: () => this.#configs,
+        reportOf: ({ mirrorTopic, topicId }, partition) => {
+          if (!parts.destination.leads(topicId, partition)) return parts.nodes.reports.of(topicId, partition)
+          const running = this.mirror(mirrorTopic)
+          return running?.topicId === topicId ? running.metrics[partition] : undefined
+        },
+      }),
+    )
     this.#holds = new RecoveryHolds(parts.desired, link.linkId, () => this.#configs)
     this.activity = new SourceActivity(parts.clock)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)

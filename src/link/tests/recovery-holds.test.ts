@@ -137,8 +137,24 @@ test('a progress topic never runs ahead of the data, with or without the offset 
   }
 })
 
+test('the records that an unclean election puts below the limit of a progress topic wait for their data', async () => {
+  const fixture = await RecoveryFixture.start(PROGRESS, ['connect-offsets'])
+  fixture.source.stalled.add('connect-offsets')
+  poll(fixture)
+  await fixture.pass(3, 1)
+  fixture.partition('connect-offsets').truncateTo(0)
+  fixture.source.stalled.clear()
+  fixture.source.stalled.add('invoices')
+  poll(fixture)
+  await fixture.pass(5, 1)
+  deepEqual(fixture.boundsOf('connect-offsets'), [0, 0])
+  fixture.source.stalled.clear()
+  await fixture.pass(5, 1)
+  deepEqual(fixture.boundsOf('connect-offsets'), [0, 1])
+})
+
 test('a response without records does not end the wait of a progress topic', () => {
-  const gate = new ProgressGate(() => ({ offset: 5, waitsFor: () => ['invoices'] }))
+  const gate = new ProgressGate(() => ({ offset: 5, leaderEpoch: 0, waitsFor: () => ['invoices'] }))
   const bounds = { highWatermark: 6, lastStableOffset: 6, logStartOffset: 0, leaderEpoch: 0, sentMs: 0, receivedMs: 0 }
   const empty = { ...bounds, replica: 1, isFromLeader: true, fetchOffset: 5, records: Buffer.alloc(0) }
   equal(gate.admitted(empty), undefined)

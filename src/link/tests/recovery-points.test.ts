@@ -59,6 +59,31 @@ test('on a healthy link, the groups get the commits of the final sync', async ()
   equal(fixture.offsetOf(), 150)
 })
 
+test('a mirror does not pass for the output that replaces its records after an unclean election', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.write('invoices', 300)
+  await fixture.pass(35)
+  fixture.source.stalled.add('invoices')
+  fixture.partition('invoices').truncateTo(100)
+  fixture.work(300)
+  await fixture.pass(65)
+  deepEqual(fixture.engine.describeLink('west').recoveryPoint?.heldBackBy, ['invoices'])
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a clean election in an idle topic holds no recovery point back, even after its failover', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.partition('invoices').leaderEpoch++
+  await fixture.pass(65)
+  deepEqual(fixture.engine.describeLink('west').recoveryPoint?.heldBackBy, [])
+  const request = { selection: { names: ['invoices'] }, validateOnly: false }
+  await fixture.engine.alterMirrors('west', 'failover', request)
+  commitAtSource(fixture, 'billing', { 'orders/0': fixture.write('orders', 5) })
+  await fixture.pass(65)
+  deepEqual([(await fixture.failOver({}, ['orders'])).warnings, fixture.offsetOf()], [[], 105])
+})
+
 test('a dry run counts the commits that the final sync would read', async () => {
   const fixture = await lagging()
   fixture.work(50)

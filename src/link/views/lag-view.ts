@@ -100,6 +100,7 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       traffic: _traffic,
       forwardingRefusal: _refusal,
       trailsLogStart: _trails,
+      sourceLeaderEpoch: _epoch,
       recentWriters: _writers,
       commitBlocker,
       ...shown

@@ -6,7 +6,7 @@ import { progressTopic } from './link-names.ts'
 import type { SourceLog } from './source-log.ts'
 
 interface Snapshot {
-  readonly ends: ReadonlyMap<SourceLog, number>
+  readonly ends: ReadonlyMap<SourceLog, { readonly offset: number; readonly histories: number }>
   /** The topic ids of the mirrors that existed. */
   readonly mirrors: ReadonlySet<Uuid>
 }
@@ -32,7 +32,7 @@ export class ProgressWatch {
         if (data !== progress && snapshot.mirrors.has(data.topicId)) yield* this.#missingData(data, snapshot)
     const logs = [...fixture.source.topics.values()].flatMap(({ partitions }) => partitions)
     this.#snapshots.push({
-      ends: new Map(logs.map(log => [log, log.logEndOffset])),
+      ends: new Map(logs.map(log => [log, { offset: log.logEndOffset, histories: log.histories.length }])),
       mirrors: new Set(mirrors.map(({ topicId }) => topicId)),
     })
   }
@@ -42,15 +42,13 @@ export class ProgressWatch {
     const source = this.#fixture.sourceOf(progress)
     return this.#fixture.logsOf(progress).flatMap((log, partition) => {
       const [last, theirs] = [log.batches.at(-1)?.header, source?.partitions[partition]]
-      // After an unclean election, an offset that a recovery point covers can hold a later record.
-      if (theirs?.histories.length !== 1) return []
       // The mirror may end with a marker of its own.
       if (
         !last ||
-        !theirs.batches.some(({ header }) => header.crc === last.crc && header.baseOffset === last.baseOffset)
+        !theirs?.batches.some(({ header }) => header.crc === last.crc && header.baseOffset === last.baseOffset)
       )
         return []
-      const isBefore = ({ ends }: Snapshot) => (ends.get(theirs) ?? Number.POSITIVE_INFINITY) <= last.baseOffset
+      const isBefore = ({ ends }: Snapshot) => (ends.get(theirs)?.offset ?? Number.POSITIVE_INFINITY) <= last.baseOffset
       return this.#snapshots.findLast(isBefore) ?? []
     })
   }
@@ -59,11 +57,13 @@ export class ProgressWatch {
     const logs = this.#fixture.logsOf(data)
     if (logs.length === 0) return
     for (const [partition, theirs] of this.#fixture.sourceOf(data)?.partitions.entries() ?? []) {
-      const end = ends.get(theirs)
-      // Until the mirror finds the divergence, it seems to hold the records that replace those of an unclean election.
-      if (end === undefined || theirs.histories.length > 1) continue
-      const held = logs[partition]?.logEndOffset ?? 0
-      if (held >= end) this.#fixture.count('coveredProgress')
+      const { offset: end = 0, histories } = ends.get(theirs) ?? {}
+      // A later unclean election has lost that data at the source too.
+      if (histories !== theirs.histories.length) continue
+      const { logEndOffset: held = 0, batches = [] } = logs[partition] ?? {}
+      if (theirs.hasReplaced(batches, end))
+        yield `${progressTopic} describes records that replace ${data.mirrorTopic}-${partition}`
+      else if (held >= end) this.#fixture.count('coveredProgress')
       else yield `${progressTopic} is ahead of ${data.mirrorTopic}-${partition}, which ends at ${held} of ${end}`
     }
   }

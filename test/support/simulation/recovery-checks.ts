@@ -82,6 +82,7 @@ function hasOutput(fixture: SimulationFixture, record: MirrorRecord, { ends }: C
     if (!end || end.histories !== sourceLog.histories.length) return true
     const stopOffset = record.stopPoints[partition]?.stopOffset ?? 0
     const mirrored = fixture.logsOf(record)[partition]?.batches.filter(({ header }) => header.baseOffset < stopOffset)
+    if (sourceLog.hasReplaced(mirrored ?? [], end.offset)) return false
     const [aborted] = openTransactionsOf(mirrored ?? [])
     return Math.min(stopOffset, aborted?.firstOffset ?? stopOffset) >= end.offset
   })

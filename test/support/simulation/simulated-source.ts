@@ -212,10 +212,22 @@ class SimulatedSourceCluster implements SourceCluster {
       partitions.map(partition => {
         const log = this.#log(topic, partition)
         if (query.spec === 'earliest') return [partition, log.logStartOffset]
-        if (query.includesUnreplicated) return [partition, log.logEndOffset]
         return [partition, query.isolation === 'read_committed' ? log.lastStableOffset : log.highWatermark]
       }),
     )
+  }
+
+  async topicEnds(name: string, { includesUnreplicated, signal }: Parameters<SourceCluster['topicEnds']>[1]) {
+    const [topic] = await this.describeTopics([name], signal)
+    if (!topic) throw new SourceError('unknown-topic', `the source has no topic ${name}`)
+    await this.#query(signal)
+    if (this.#parts.model.topics.get(name)?.topicId !== topic.topicId)
+      throw new SourceError('unknown-topic', `topic ${name} was recreated`)
+    const ends = topic.partitions.map(({ partition }) => {
+      const { logEndOffset, highWatermark, leaderEpoch } = this.#log(name, partition)
+      return { offset: includesUnreplicated ? logEndOffset : highWatermark, leaderEpoch }
+    })
+    return { topicId: topic.topicId, ends }
   }
 
   async readBatches(topic: string, partition: number, range: Parameters<SourceCluster['readBatches']>[2]) {

@@ -109,6 +109,16 @@ export class SourceLog {
     return this.#stable.offset
   }
 
+  /** True if a copy has a batch below `end` that an unclean election has replaced, where the log can still show that. */
+  hasReplaced(copy: readonly Pick<StoredBatch, 'header'>[], end: number): boolean {
+    if (this.histories.length === 1) return false
+    const key = ({ header }: Pick<StoredBatch, 'header'>) => `${header.baseOffset} ${header.crc}`
+    const present = new Set(this.batches.map(key))
+    const lost = new Set(this.histories.flatMap(({ batches }) => batches.map(key)).filter(each => !present.has(each)))
+    const start = this.highestLogStart
+    return copy.some(batch => batch.header.baseOffset >= start && batch.header.baseOffset < end && lost.has(key(batch)))
+  }
+
   sample(nowMs: number): void {
     const { highWatermark, lastStableOffset: lastStable } = this
     const last = this.samples.at(-1)

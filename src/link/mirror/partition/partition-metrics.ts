@@ -82,6 +82,7 @@ export class PartitionMetrics {
   /** The source offset that the comparison is reading. */
   auditOffset: number | undefined
   trailsLogStart = false
+  sourceLeaderEpoch: number | undefined
   transientErrorsSeen = 0
   #transientError: string | undefined
   /** True from the first fetch response until fetching stops. */
@@ -337,6 +338,7 @@ export class PartitionMetrics {
       sourceLastStableOffset: this.#lastStableOffset ?? null,
       mirroredBatches: this.mirroredBatches,
       lastFetchTimeMs: this.lastFetchTimeMs ?? null,
+      sourceLeaderEpoch: this.sourceLeaderEpoch,
       ...(this.trailsLogStart && { trailsLogStart: true }),
       ...(withWriters && { recentWriters: this.writers.report() }),
     }

@@ -2,13 +2,13 @@
  * Holds back the records of a progress topic until the other mirrors have the data that they describe. Otherwise a
  * source connector would skip that data after a failover.
  */
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import { listed } from '../../../core/listed.ts'
 import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
 import type { FetchedBatches } from '../../ports/index.ts'
 
-export interface ProgressLimit {
-  /** The partition may be mirrored up to this offset. */
-  readonly offset: number
+/** The partition may be mirrored up to this end. */
+export interface ProgressLimit extends PartitionEnd {
   /** The mirror topics that keep the limit from rising. */
   waitsFor(): readonly string[]
 }
@@ -28,11 +28,13 @@ export class ProgressGate {
   }
 
   /** The fetched bytes that may be appended, or undefined if the first batch must wait. */
-  admitted({ records, fetchOffset, highWatermark }: FetchedBatches): Buffer | undefined {
+  admitted({ records, fetchOffset, highWatermark, leaderEpoch }: FetchedBatches): Buffer | undefined {
     const limit = this.#limit()
+    // A later leader may have other records below the limit, whose data no round has covered.
+    const end = limit && (limit.leaderEpoch >= 0 && leaderEpoch > limit.leaderEpoch ? 0 : limit.offset)
     // A throttled or full response has no whole batch, and must not look like the end of the wait.
-    if (limit && limit.offset <= fetchOffset && fetchOffset < highWatermark) return undefined
-    const bytes = limit ? bytesBelow(records, limit.offset) : records.length
+    if (end !== undefined && end <= fetchOffset && fetchOffset < highWatermark) return undefined
+    const bytes = end === undefined ? records.length : bytesBelow(records, end)
     if (bytes === 0 && records.length > 0) return undefined
     this.#closedSinceMs = undefined
     return bytes === records.length ? records : records.subarray(0, bytes)

@@ -2,6 +2,7 @@
  * Records which of a link's recent rounds each mirror holds. It has the kind and version of the coordinator's no-op,
  * whose body earlier releases ignore.
  */
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { array, int32, int64, list, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
@@ -18,8 +19,8 @@ export interface RecoveryRecord {
   readonly linkId: Uuid
   /** Oldest first, and at most `ROUNDS_MAX`. */
   readonly rounds: readonly RecoveryRound[]
-  /** By topic id, the offset up to which each partition of a progress topic may be mirrored. */
-  readonly progress: ReadonlyMap<Uuid, readonly number[]>
+  /** By topic id, how far each partition of a progress topic may be mirrored. */
+  readonly progress: ReadonlyMap<Uuid, readonly PartitionEnd[]>
 }
 
 export const ROUNDS_MAX = 16
@@ -34,7 +35,7 @@ const table = message({
     timesMs: list(int64),
     // Bit n of `rounds` is set if the topic lacks round n.
     lagging: array(struct({ topicId: uuid(), rounds: int32() })),
-    progress: array(struct({ topicId: uuid(), offsets: list(int64) })),
+    progress: array(struct({ topicId: uuid(), ends: array(struct({ offset: int64(), leaderEpoch: int32() })) })),
   },
 })
 
@@ -45,7 +46,10 @@ export function encodeRecovery({ rounds, progress }: RecoveryRecord): Buffer {
   const value = {
     timesMs: rounds.map(({ timeMs }) => BigInt(timeMs)),
     lagging: [...masks].map(([topicId, mask]) => ({ topicId, rounds: mask })),
-    progress: [...progress].map(([topicId, offsets]) => ({ topicId, offsets: offsets.map(BigInt) })),
+    progress: [...progress].map(([topicId, ends]) => ({
+      topicId,
+      ends: ends.map(end => ({ ...end, offset: BigInt(end.offset) })),
+    })),
   }
   return table.encode(value, recoveryVersion)
 }
@@ -59,6 +63,11 @@ export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
       timeMs: Number(timeMs),
       lagging: new Set(lagging.filter(({ rounds }) => rounds & (1 << index)).map(({ topicId }) => topicId)),
     })),
-    progress: new Map(progress.map(({ topicId, offsets }) => [topicId, offsets.map(Number)])),
+    progress: new Map(
+      progress.map(({ topicId, ends }) => [
+        topicId,
+        ends.map(({ offset, leaderEpoch }) => ({ offset: Number(offset), leaderEpoch })),
+      ]),
+    ),
   }
 }

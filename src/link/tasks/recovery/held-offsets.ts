@@ -1,49 +1,100 @@
 /** Finds out whether a mirror would keep everything below some offsets of its source, if it were failed over now. */
 import { mapAll } from '../../../core/bounded-work.ts'
-import type { Destination, ReadableLog } from '../../ports/index.ts'
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { PartitionReport } from '../../api/node-api.ts'
+import type { ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { holdsMirrorLog } from '../../state/records/mirror-topic-state.ts'
+import type { EngineParts } from '../engine-parts.ts'
+
+type Parts = Pick<EngineParts, 'desired' | 'destination'>
+
+/** The last report of a partition's leader, on this node or another. */
+export type ReportOf = (
+  record: MirrorRecord,
+  partition: number,
+) => Pick<PartitionReport, 'sourceLeaderEpoch' | 'trailsLogStart'> | undefined
+
+const NOTHING: PartitionEnd = { offset: 0, leaderEpoch: -1 }
+
+/**
+ * A log counts for an end only once it was validated against that end's leader, or a later one. After an unclean
+ * election, it could otherwise seem to hold the records that have replaced its own.
+ */
+const reaches = (held: PartitionEnd, end: PartitionEnd): boolean =>
+  end.offset === 0 || (end.offset <= held.offset && end.leaderEpoch <= held.leaderEpoch)
 
 export class HeldOffsets {
-  readonly #destination: Destination
+  readonly #parts: Parts
+  readonly #reportOf: ReportOf
   /** By record, because a truncation, a failure or a restore replaces it. Index = partition. */
-  readonly #known = new WeakMap<MirrorRecord, number[]>()
+  readonly #known = new WeakMap<MirrorRecord, PartitionEnd[]>()
+  /** By topic id. It outlasts the reports, which end with a stop or with their node. Index = partition. */
+  readonly #validatedEpochs = new Map<Uuid, number[]>()
 
-  constructor(destination: Destination) {
-    this.#destination = destination
+  constructor(parts: Parts, reportOf: ReportOf) {
+    this.#parts = parts
+    this.#reportOf = reportOf
   }
 
   /** Sends no request. */
-  holds(record: MirrorRecord, ends: readonly number[]): boolean {
-    return ends.every((end, partition) => end <= this.#heldIn(record, partition))
+  holds(record: MirrorRecord, ends: readonly PartitionEnd[]): boolean {
+    return ends.every((end, partition) => reaches(this.#heldIn(record, partition), end))
   }
 
-  /** Reads the logs that are not known to hold all of these end offsets. Never rejects. */
-  async refresh(record: MirrorRecord, wanted: readonly (readonly number[])[]): Promise<void> {
+  /** Reads the logs that are not known to hold all of these ends. Never rejects. */
+  async refresh(record: MirrorRecord, wanted: readonly (readonly PartitionEnd[])[]): Promise<void> {
     // A stop aborts the open transactions, which then look complete.
     if (record.stopping || !holdsMirrorLog(record.state) || record.restore) return
     const known = this.#known.get(record) ?? []
     this.#known.set(record, known)
     await mapAll([...record.startOffsets.keys()], async partition => {
-      const missing = wanted.map(ends => ends[partition] ?? 0).filter(end => end > (known[partition] ?? 0))
+      const missing = wanted
+        .flatMap(ends => ends[partition] ?? [])
+        .filter(end => !reaches(known[partition] ?? NOTHING, end))
       // The log of a failed partition may differ from the source's.
       if (missing.length === 0 || record.failures.some(failure => failure.partition === partition)) return
-      const held = await this.#read(record, partition, Math.min(...missing)).catch(() => 0)
-      known[partition] = Math.max(held, known[partition] ?? 0)
+      // A validation can truncate the log, so the epoch must be read first.
+      const leaderEpoch = this.#validatedEpoch(record, partition)
+      const offset = await this.#read(record, partition, Math.min(...missing.map(end => end.offset))).catch(() => 0)
+      const before = known[partition] ?? NOTHING
+      if (leaderEpoch > before.leaderEpoch || (leaderEpoch === before.leaderEpoch && offset > before.offset))
+        known[partition] = { offset, leaderEpoch }
     })
   }
 
-  #heldIn(record: MirrorRecord, partition: number): number {
-    if (record.state !== 'STOPPED') return this.#known.get(record)?.[partition] ?? 0
+  keepOnly(topicIds: ReadonlySet<Uuid>): void {
+    for (const topicId of this.#validatedEpochs.keys())
+      if (!topicIds.has(topicId)) this.#validatedEpochs.delete(topicId)
+  }
+
+  #heldIn(record: MirrorRecord, partition: number): PartitionEnd {
+    if (record.state !== 'STOPPED') return this.#known.get(record)?.[partition] ?? NOTHING
     const point = record.stopPoints.find(each => each.partition === partition)
-    return point?.openTransactions === 0 ? point.stopOffset : 0
+    if (point?.openTransactions !== 0) return NOTHING
+    return { offset: point.stopOffset, leaderEpoch: this.#validatedEpoch(record, partition) }
+  }
+
+  /** The epoch of a mirrored batch counts too, because it is recorded only after a validation. */
+  #validatedEpoch(record: MirrorRecord, partition: number): number {
+    const { topicId, sourceClusterId } = record
+    const epochs = this.#validatedEpochs.get(topicId) ?? []
+    this.#validatedEpochs.set(topicId, epochs)
+    epochs[partition] = Math.max(
+      epochs[partition] ?? -1,
+      this.#reportOf(record, partition)?.sourceLeaderEpoch ?? -1,
+      this.#parts.desired.epochRanges(topicId, partition, sourceClusterId).at(-1)?.epoch ?? -1,
+    )
+    return epochs[partition]
   }
 
   /** Resolves to 0 instead of an offset below `wanted`, which is not worth a flush. */
   async #read({ topicId }: MirrorRecord, partition: number, wanted: number): Promise<number> {
+    const { destination } = this.#parts
     // The Kafka brokers make the records durable, and one of them may lead.
-    if (this.#destination.replication) return stableEnd(await this.#destination.openLog(topicId, partition))
-    const log = await this.#destination.openNodeLog(topicId, partition)
+    if (destination.replication) return stableEnd(await destination.openLog(topicId, partition))
+    const log = await destination.openNodeLog(topicId, partition)
     const end = stableEnd(log)
     if (end < wanted) return 0
     await log.flush()

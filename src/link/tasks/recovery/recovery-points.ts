@@ -2,7 +2,9 @@
  * The link coordinator's recovery points of one link. A round reads the source's end offsets after the groups' commits,
  * so a mirror that holds those offsets has everything that was written before the commits.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { mapAll } from '../../../core/bounded-work.ts'
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
@@ -13,19 +15,19 @@ import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { recoveryStateRecord } from '../../state/records/record-codec.ts'
 import type { RecoveryRound } from '../../state/records/recovery-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import { HeldOffsets } from './held-offsets.ts'
+import { HeldOffsets, type ReportOf } from './held-offsets.ts'
 import { type RecoveryPoint, recoveryPointOf, roundsToKeep } from './round-list.ts'
 import { readSourceEnds } from './source-ends.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'destination' | 'clock' | 'coordinates'>
 
 /** By topic id. Index = partition. */
-export type Offsets = ReadonlyMap<Uuid, readonly number[]>
+export type Offsets = ReadonlyMap<Uuid, readonly PartitionEnd[]>
 
 interface Round extends RecoveryRound {
   readonly lagging: Set<Uuid>
   /** Of the lagging mirrors that can still reach them. `skippedMs` is the mirror's last skip before the round. */
-  readonly ends: Map<Uuid, { readonly offsets: readonly number[]; readonly skippedMs: number | undefined }>
+  readonly ends: Map<Uuid, { readonly offsets: readonly PartitionEnd[]; readonly skippedMs: number | undefined }>
   /** The members that a failover's round did not read. They lack it, but do not hold the recovery point back. */
   readonly omitted: ReadonlySet<Uuid>
   /** The ends of the progress topics, which were read first. */
@@ -38,7 +40,7 @@ interface Round extends RecoveryRound {
 interface Term {
   readonly term: number | undefined
   rounds: Round[]
-  readonly progress: Map<Uuid, readonly number[]>
+  readonly progress: Map<Uuid, readonly PartitionEnd[]>
   /** The last time that was given to a commit or a round. */
   lastMs: number
   /** The time of the last read that found a new commit. */
@@ -56,13 +58,18 @@ export class RecoveryPoints {
   readonly #linkId: Uuid
   readonly #configs: () => LinkConfigs
   readonly #held: HeldOffsets
+  readonly #reportOf: ReportOf
   #term: Term | undefined
 
-  constructor(parts: Parts, linkId: Uuid, configs: () => LinkConfigs) {
+  constructor(
+    parts: Parts,
+    { linkId, configs, reportOf }: { linkId: Uuid; configs: () => LinkConfigs; reportOf: ReportOf },
+  ) {
     this.#parts = parts
     this.#linkId = linkId
     this.#configs = configs
-    this.#held = new HeldOffsets(parts.destination)
+    this.#held = new HeldOffsets(parts, reportOf)
+    this.#reportOf = reportOf
   }
 
   /**
@@ -142,26 +149,35 @@ export class RecoveryPoints {
     const rounds = [...term.rounds]
     await mapAll(mirrors, record => this.#checkMirror(term, record))
     const members = new Set(this.members().map(({ topicId }) => topicId))
+    this.#held.keepOnly(members)
     for (const round of rounds) {
       for (const topicId of round.lagging) if (!members.has(topicId)) this.#reach(term, round, topicId)
       round.isChecked = true
       if (round.lagging.size > 0) continue
       for (const [topicId, offsets] of round.progress) {
-        if (String(offsets) !== String(term.progress.get(topicId))) term.unsaved = 'change'
+        if (!isDeepStrictEqual(offsets, term.progress.get(topicId))) term.unsaved = 'change'
         term.progress.set(topicId, offsets)
       }
     }
     term.rounds = roundsToKeep(term.rounds)
   }
 
-  /** Stores what has changed. `isAwaited`: a mirror waits for a later time. Rejects like `LinkChanges.append`. */
-  async save({ isAwaited }: { readonly isAwaited: boolean }): Promise<void> {
+  /** True if a partition of the mirror keeps records that its source has deleted, until a later round is stored. */
+  trailsLogStart(record: MirrorRecord): boolean {
+    return record.startOffsets.some((_, partition) => this.#reportOf(record, partition)?.trailsLogStart)
+  }
+
+  /** Stores what has changed. Rejects like `LinkChanges.append`. */
+  async save(): Promise<void> {
     const { desired, linkChanges, clock } = this.#parts
     const term = this.#current
     const nowMs = clock.monotonicMs()
     const storedMs = desired.recovery(this.#linkId)?.rounds[0]?.timeMs ?? 0
-    const isRenewalDue = isAwaited || storedMs <= term.changedMs || nowMs - term.savedMs >= RENEWAL_MS
-    if (term.unsaved === 'nothing' || (term.unsaved === 'renewal' && !isRenewalDue)) return
+    const isRenewalDue = (): boolean =>
+      storedMs <= term.changedMs ||
+      nowMs - term.savedMs >= RENEWAL_MS ||
+      desired.mirrorsOf(this.#linkId).some(record => this.trailsLogStart(record))
+    if (term.unsaved === 'nothing' || (term.unsaved === 'renewal' && !isRenewalDue())) return
     const configs = this.#configs()
     for (const topicId of term.progress.keys())
       if (![...desired.mirrorsOfTopic(topicId)].some(record => isFollowedProgress(configs, record)))

@@ -2,12 +2,13 @@
  * RecoveryPoints: begins a round after each read of the group offsets and whenever a progress topic has grown, and polls
  * the mirrors until they hold it.
  */
+import { isDeepStrictEqual } from 'node:util'
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import { scanPeriodMs } from '../../../core/scan-period.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
-import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import { withDeadline } from '../../state/deadline.ts'
@@ -17,7 +18,7 @@ import { type SyncTask, taskErrorOf } from '../sync-task.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
 import { readSourceEnds } from './source-ends.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'destination' | 'nodes' | 'clock'>
+type Parts = Pick<EngineParts, 'desired' | 'clock'>
 
 interface RecoveringLink {
   readonly linkId: Uuid
@@ -25,7 +26,6 @@ interface RecoveringLink {
   readonly configs: LinkConfigs
   readonly health: LinkHealth
   readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
-  mirror(mirrorTopic: string): MirrorTopic | undefined
   task(name: 'AutoCreateMirror'): SyncTask | undefined
 }
 
@@ -75,20 +75,9 @@ export class RecoveryTask {
     try {
       await this.#bounded(signal, () => this.#points.check(this.#points.members()))
     } finally {
-      if (!signal.aborted) await this.#points.save({ isAwaited: this.#trailsLogStart() })
+      if (!signal.aborted) await this.#points.save()
     }
     return this.#errors
-  }
-
-  /** True if a partition on any node keeps records that its source has deleted. */
-  #trailsLogStart(): boolean {
-    const { desired, destination, nodes } = this.#parts
-    return desired.mirrorsOf(this.#link.linkId).some(({ mirrorTopic, topicId, startOffsets }) =>
-      startOffsets.some((_, partition) => {
-        const own = destination.leads(topicId, partition) && this.#link.mirror(mirrorTopic)?.metrics[partition]
-        return (own || nodes.reports.of(topicId, partition))?.trailsLogStart
-      }),
-    )
   }
 
   /** The offset sync requests the rounds, as long as it can read the groups. */
@@ -100,7 +89,7 @@ export class RecoveryTask {
   async #beginIfDue(signal: AbortSignal): Promise<void> {
     const { source, configs, linkId } = this.#link
     const { desired, clock } = this.#parts
-    const read = new Map<Uuid, readonly number[]>()
+    const read = new Map<Uuid, readonly PartitionEnd[]>()
     const topics = desired.mirrorsOf(linkId).filter(record => isFollowedProgress(configs, record))
     // Records above the high watermark can be replaced by later ones, whose data this round would not cover.
     const errors = await readSourceEnds(topics, {
@@ -109,7 +98,7 @@ export class RecoveryTask {
       includesUnreplicated: false,
       onEnds: ({ topicId }, ends) => read.set(topicId, ends),
     })
-    const hasChanged = read.entries().some(([topicId, ends]) => String(ends) !== String(this.#progress.get(topicId)))
+    const hasChanged = read.entries().some(([topicId, ends]) => !isDeepStrictEqual(ends, this.#progress.get(topicId)))
     const hasGrown = hasChanged && (await this.#mirrorNewTopics())
     signal.throwIfAborted()
     const progress = hasChanged && !hasGrown ? new Map() : read
