@@ -51,14 +51,13 @@ export function* livenessProblems(fixture: SimulationFixture): Generator<string>
 }
 
 /** True for a progress topic that reports that it waits for a mirror which has failed, or was failed over. */
-export function waitsForLostData(fixture: SimulationFixture, { linkId, mirrorTopic }: MirrorRecord): boolean {
+export function waitsForLostData(fixture: SimulationFixture, { linkId, mirrorTopic, state }: MirrorRecord): boolean {
   if (!fixture.has('progress') || mirrorTopic !== progressTopic) return false
-  const view = fixture.engine
-    .listMirrors({ link: 'west', status: undefined })
-    .find(is => is.mirrorTopicName === mirrorTopic)
-  const [, name = ''] = /must not run ahead of (\w+)/.exec(JSON.stringify(view?.health)) ?? []
-  const { state, history = [] } = fixture.witness.durable.mirror(linkId, name) ?? {}
-  return state === 'FAILED' || (state === 'STOPPED' && history.at(-1)?.event === 'failover')
+  // The health of a failed mirror names only its failure, but its other partitions still wait.
+  const { health, lags } = fixture.engine.describeMirror('west', mirrorTopic)
+  const [, name = ''] = /must not run ahead of (\w+)/.exec(JSON.stringify(state === 'FAILED' ? lags : health)) ?? []
+  const data = fixture.witness.durable.mirror(linkId, name)
+  return data?.state === 'FAILED' || (data?.state === 'STOPPED' && data.history.at(-1)?.event === 'failover')
 }
 
 /** The mirrors that are promoted together with this one, directly or through others. */
