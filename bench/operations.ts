@@ -46,6 +46,7 @@ ok(values.mode === 'joined' || values.mode === 'standalone', '--mode must be joi
 const plan = { prefix: 'many', topics: Number(values.topics), partitions: Number(values.partitions) }
 const groups = Number(values.groups)
 const half = Math.floor(plan.topics / 2)
+const IDLE_PAIRS = 4
 const NODE_ID = 1001
 const POLL = {
   timeoutMs: 60_000 + 20 * plan.topics * plan.partitions,
@@ -161,7 +162,7 @@ async function measureLockstep({ source, host, node, java }: Fixture): Promise<v
  * requests rewinds all their groups. The third is the control.
  */
 async function measureRecovery(
-  { source, node: { rest, pid } }: Pick<Fixture, 'source' | 'node'>,
+  { source, node: { rest, pid = 0 } }: Pick<Fixture, 'source' | 'node'>,
   failOver: (from: number, to: number) => Promise<void>,
 ): Promise<void> {
   const limit = (value: string): Promise<unknown> =>
@@ -169,13 +170,21 @@ async function measureRecovery(
   const warm = Math.floor(plan.topics / 10)
   const middle = Math.floor((warm + plan.topics) / 2)
   const paused = namesOf(plan.prefix).slice(warm - 1, warm + 1)
-  await limit('0')
-  await pause(5000)
-  await timed('idle without points', pid, () => pause(Number(values.idle) * 1000))
-  await limit('900000')
-  await pause(5000)
-  // The first idle period can still include the compiler's work.
-  await timed('idle with points again', pid, () => pause(Number(values.idle) * 1000))
+  const idleWith = async (value: string): Promise<number> => {
+    await limit(value)
+    await pause(5000)
+    const before = cpuSecondsOf(pid)
+    await pause(Number(values.idle) * 1000)
+    return (100 * (cpuSecondsOf(pid) - before)) / Number(values.idle)
+  }
+  // One full garbage collection moves a period by more than the difference, so the periods alternate.
+  let added = 0
+  for (let pair = 0; pair < IDLE_PAIRS; pair++) {
+    const [off, on] = [await idleWith('0'), await idleWith('900000')]
+    report('idle CPU', `${off.toFixed(1)}% without points, ${on.toFixed(1)}% with them`)
+    added += (on - off) / IDLE_PAIRS
+  }
+  report('idle CPU added', `${added.toFixed(1)} points on average`)
   await rest.call('POST', '/links/far/mirrors:pause', { mirror_topic_names: paused })
   const client = await opened.add(ManyPartitions.connect(source.cluster.bootstrap, plan))
   await client.produce(1)

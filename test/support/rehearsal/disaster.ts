@@ -6,7 +6,7 @@ import type { Opened } from '../opened.ts'
 import { batchField, dumpLog } from '../scenarios/logs.ts'
 import { checkAccess, goOnAtMirror, judge, type Outcome } from './aftermath.ts'
 import type { Deliveries } from './deliveries.ts'
-import { recomputeAtMirror, startJob, withholdOutput } from './job.ts'
+import { JOB_TOPICS, recomputeAtMirror, startJob, withholdOutput } from './job.ts'
 import { LINK } from './rehearsal-fixture.ts'
 import type { Report } from './report.ts'
 import {
@@ -153,7 +153,7 @@ async function failOver(rehearsal: RunningRehearsal): Promise<void> {
     const { status, stderr } = await first
     notes.expect(status === 0, `failover ended with ${status}: ${stderr.slice(-2_000)}`)
   }
-  const mirrors = (await eventually(() => mirrorsOf(fixture))).length
+  const mirrors = rehearsal.names.length + JOB_TOPICS.length
   await eventually(async () => strictEqual((await stoppedMirrors(rehearsal)).length, mirrors))
 }
 

@@ -11,13 +11,14 @@ import { LINK } from './rehearsal-fixture.ts'
 import { committedBy, must, type RunningRehearsal } from './running-rehearsal.ts'
 
 const JOB = { group: 'job', from: 'job-orders', to: 'job-invoices' }
+export const JOB_TOPICS = [JOB.from, JOB.to]
 
 /** Resolves when the link's recovery point covers a commit of the job. The caller closes the result. */
 export async function startJob({ fixture }: RunningRehearsal): Promise<Opened> {
   const { source, mirror, node } = fixture
   const opened = new Opened()
   try {
-    for (const topic of [JOB.from, JOB.to]) await source.createTopic(topic)
+    for (const topic of JOB_TOPICS) await source.createTopic(topic)
     await opened.all([startCopyJob(source.bootstrap, JOB), startOrders(source.bootstrap)] as const)
     await eventually(async () => {
       await node.rest.call('POST', `/links/${LINK}/tasks/AutoCreateMirror:run`)
