@@ -97,6 +97,27 @@ test('nobody waits for what was given up meanwhile, nor for a link that is in tr
   strictEqual((await waited('truncate-and-restore', 'SOURCE_UNAVAILABLE')).code, 0)
 })
 
+test('mirror describe lists the transactions that a failover may have split', async () => {
+  const engine = new FakeEngine()
+  const producers = [{ producerId: 1007, partition: 1, lastOffset: 1198, abortedOffset: 1190 }]
+  engine.mirrors = [fakeMirror('orders', { splitTransactions: { producers, isComplete: true } })]
+  const { out } = await lockstep(engine, ['mirror', 'describe', 'orders', '--link', 'west'])
+  match(out, /may be split across partitions:\n.*1007\W+orders\W+1\W+1198\W+1190/s)
+})
+
+test('the failover prompt does not take the last lag of a paused partition for all that is missing', async () => {
+  const engine = new FakeEngine()
+  const lags = fakeMirror('orders')
+    .lags.slice(0, 1)
+    .map(each => ({ ...each, lag: 0, state: 'PAUSED' as const }))
+  const partitions = [{ partition: 0, endOffset: 100, stopOffset: 100, lastKnownLag: 0, waitingFor: null }]
+  engine.rows = [
+    { mirrorTopicName: 'orders', errorCode: null, errorMessage: null, lags, partitions, openTransactions: 0 },
+  ]
+  const { asked } = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west'], 'n')
+  match(asked[0] ?? '', /0 records \(and an unknown number in 1 partition\) of the source will be missing/)
+})
+
 test('mirror describe tells of both sides that change roles, or have', async () => {
   const engine = new FakeEngine()
   const reportOf = async (change: Partial<NonNullable<FakeEngine['mirrors'][number]['reversal']>>) => {

@@ -77,3 +77,7 @@ export function lagOf(
   }
   return result
 }
+
+/** A partition that is paused or has failed does not see what the source has received since. */
+export const hasUnknownLag = ({ lag, partition_state: state }: MirrorData['mirror_lags'][number]): boolean =>
+  lag === null || state === 'PAUSED' || state === 'FAILED'

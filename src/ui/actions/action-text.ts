@@ -1,5 +1,7 @@
 /** The labels of mirror actions, and the impact that a dry run found. Pure. */
+
 import { findMirrorAction } from '../../core/mirror-actions.ts'
+import { hasUnknownLag } from '../../rest/schemas/health-text.ts'
 import type { AlterRow } from '../../rest/schemas/mirrors.ts'
 
 export type { AlterRow }
@@ -48,12 +50,11 @@ export function impactOf(rows: readonly AlterRow[]): Impact {
   const sum = (of: (row: AlterRow) => number) => accepted.reduce((total, row) => total + of(row), 0)
   const union = (of: (row: AlterRow) => readonly string[]) => [...new Set(accepted.flatMap(of))].sort()
   const partitions = accepted.flatMap(row => row.mirror_lags)
-  const lags = partitions.map(({ lag }) => lag)
   return {
     topics: accepted.length,
     refused: rows.filter(isRefused),
-    missing: lags.reduce<number>((total, lag) => total + (lag ?? 0), 0),
-    unknown: lags.filter(lag => lag === null).length,
+    missing: partitions.reduce((total, { lag }) => total + (lag ?? 0), 0),
+    unknown: partitions.filter(hasUnknownLag).length,
     behindMs: Math.max(0, ...partitions.map(({ lag_ms: ms }) => ms ?? 0)),
     transactions: sum(row => row.open_transactions),
     repeated: sum(row => row.group_offsets.reduce((total, group) => total + (group.repeated_records ?? 0), 0)),

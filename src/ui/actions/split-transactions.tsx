@@ -1,11 +1,13 @@
-/** The transactional producers whose transactions a failover may split. Both its dry run and its result show them. */
+/** The transactional producers whose transactions a failover may split. */
 import { listed } from '../../core/listed.ts'
 import { counted, numberText } from '../text/numbers.ts'
 import type { AlterRow } from './action-text.ts'
 
 const ROWS_SHOWN = 100
 
-export function SplitTransactions({ rows }: { readonly rows: readonly AlterRow[] }) {
+type Row = Pick<AlterRow, 'mirror_topic_name' | 'split_transactions'>
+
+export function SplitTransactions({ rows }: { readonly rows: readonly Row[] }) {
   const writes = rows
     .flatMap(row => (row.split_transactions?.producers ?? []).map(each => ({ ...each, topic: row.mirror_topic_name })))
     .sort((a, b) => a.producer_id - b.producer_id)

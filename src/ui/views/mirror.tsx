@@ -10,6 +10,7 @@ import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { trafficText } from '../../rest/schemas/traffic-text.ts'
 import { textOf } from '../actions/action-text.ts'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
+import { SplitTransactions } from '../actions/split-transactions.tsx'
 import { ApiError, call } from '../api/api-client.ts'
 import { mirrorPath } from '../api/paths.ts'
 import { watchEvents } from '../live/cluster-state.ts'
@@ -116,6 +117,7 @@ function Metrics({ seen, link }: { readonly seen: Seen; readonly link: string })
       <CutoverNotice link={link} topic={topic} />
       <MirrorStranded mirror={mirror} />
       <Reasons mirror={mirror} />
+      <SplitTransactions rows={[mirror]} />
       {mirror.produce_traffic ? <Notice tone="calm">{trafficText(mirror.produce_traffic, durationText)}</Notice> : null}
       {mirror.catch_up ? (
         <div class="card padded">

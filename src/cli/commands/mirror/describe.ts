@@ -9,6 +9,7 @@ import { type Column, printFacts, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText, grouped, timeText } from '../../words.ts'
 import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 import { lagText } from './list.ts'
+import { printSplitTransactions } from './split-transactions.ts'
 import { peerText } from './wait.ts'
 
 interface Row {
@@ -114,6 +115,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
       context.terminal.out(`  Partition ${range.partition}: ${range.start_offset} to ${range.end_offset - 1}\n`)
     if (mirror.stranded.may_be_retried) note(`${RETRIED_RECORDS}.`)
   }
+  printSplitTransactions(context, [mirror])
   if (mirror.write_fence_warning !== undefined) note(`Warning: ${mirror.write_fence_warning}`)
   if (mirror.reversal) note(reversalText(mirror.reversal))
   note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)

@@ -1,6 +1,7 @@
 /** The confirmation prompts of mirror actions, which state the impact that a dry run found. */
 
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import { hasUnknownLag } from '../../../rest/schemas/health-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import { byteText, counted, timeText } from '../../words.ts'
 
@@ -69,8 +70,8 @@ function retentionText(rows: readonly AlterRow[]): string | false {
 }
 
 function lagText(rows: readonly AlterRow[]): string {
-  const lags = rows.flatMap(row => row.mirror_lags.map(({ lag }) => lag))
-  const unknown = lags.filter(lag => lag === null).length
-  const known = counted(sum(lags), 'record')
-  return unknown === 0 ? known : `${known} and an unknown number in ${counted(unknown, 'partition')} not fetched yet`
+  const partitions = rows.flatMap(row => row.mirror_lags)
+  const unknown = partitions.filter(hasUnknownLag).length
+  const known = counted(sum(partitions.map(({ lag }) => lag)), 'record')
+  return unknown === 0 ? known : `${known} (and an unknown number in ${counted(unknown, 'partition')})`
 }

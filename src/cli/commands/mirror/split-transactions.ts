@@ -1,4 +1,4 @@
-/** The table of transactional producers that a failover and its dry run print. */
+/** The table of transactional producers whose transactions a failover may have split. */
 import { listed } from '../../../core/listed.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { SplitTransactionsData } from '../../../rest/schemas/recovery.ts'
@@ -18,7 +18,10 @@ const COLUMNS: readonly Column<Row>[] = [
 
 const ROWS_MAX = 50
 
-export function printSplitTransactions(context: CommandContext, results: readonly AlterRow[]): void {
+export function printSplitTransactions(
+  context: CommandContext,
+  results: readonly Pick<AlterRow, 'mirror_topic_name' | 'split_transactions'>[],
+): void {
   const { terminal } = context
   const rows = results
     .flatMap(({ mirror_topic_name: topic, split_transactions: split }) =>
