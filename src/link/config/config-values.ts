@@ -1,4 +1,4 @@
-/** Value checks of link properties that need more than a core row: prefixes and include lists. */
+/** Value checks of link properties that need more than a core row: prefixes, include lists and topic names. */
 
 /** Prefix of mirror names; empty text means none. */
 export function prefixProblem(prefix: string): string | undefined {
@@ -26,6 +26,14 @@ export function includeListProblem(keys: readonly string[]): string | undefined 
 }
 
 export function topicListProblem(names: readonly string[]): string | undefined {
-  const refused = names.find(name => !/^[a-zA-Z0-9._-]{1,249}$/.test(name))
+  const refused = names.find(name => topicNameProblem(name) !== undefined)
   return refused === undefined ? undefined : `must be topic names that are separated by commas, not "${refused}"`
+}
+
+/** Why the name is not a valid Kafka topic name, if it is not. */
+export function topicNameProblem(name: string): string | undefined {
+  if (name === '') return 'is empty'
+  if (name === '.' || name === '..') return 'may not be "." or ".."'
+  if (name.length > 249) return 'is longer than 249 characters'
+  return /^[a-zA-Z0-9._-]+$/.test(name) ? undefined : 'may contain only letters, digits, ".", "_" and "-"'
 }

@@ -3,12 +3,13 @@ import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OperationalError } from '../../core/errors.ts'
 import { type SecretBox, sealedText } from '../ports/index.ts'
+import { topicNameProblem } from './config-values.ts'
 import { connectionSettings } from './connection-settings.ts'
 import { declaredConfigs, parseDeclaredConfigs } from './declared-configs.ts'
 import { linkConfigKeys, linkConfigRows } from './link-config-rows.ts'
 import { LinkConfigs, parseLinkConfigs } from './link-configs.ts'
 import { parseStartOffsetSpec, startWarnings } from './start-offset-spec.ts'
-import { copiedTopicConfigs, isNeverMirrored, logStartFollowsSource, topicNameProblem } from './topic-rules.ts'
+import { copiedTopicConfigs, isNeverMirrored, logStartFollowsSource } from './topic-rules.ts'
 
 const parse = (configs: Record<string, string>) =>
   parseLinkConfigs(new Map(Object.entries({ 'bootstrap.servers': 'a:1', ...configs })))

@@ -1,4 +1,5 @@
 /** Which topics may be mirrored, under which names, which of their configs a link owns, and how it names groups. */
+import { topicNameProblem } from './config-values.ts'
 import { LinkConfigs } from './link-configs.ts'
 import { isSelectedFor, parseNameFilters } from './name-filters.ts'
 
@@ -67,14 +68,6 @@ const vendorPrefixes: readonly string[] = [
 /** Topics that can be mirrored on request, but are never auto-created. */
 export const isLeftOutOfAutoCreate = (topic: string): boolean =>
   leftOutOfAutoCreate.has(topic) || vendorPrefixes.some(prefix => topic.startsWith(prefix))
-
-/** Why the name is not a valid Kafka topic name, if it is not. */
-export function topicNameProblem(name: string): string | undefined {
-  if (name === '') return 'is empty'
-  if (name === '.' || name === '..') return 'may not be "." or ".."'
-  if (name.length > 249) return 'is longer than 249 characters'
-  return /^[a-zA-Z0-9._-]+$/.test(name) ? undefined : 'may contain only letters, digits, ".", "_" and "-"'
-}
 
 /** Why the name is not a valid link name, if it is not. In REST paths, "-" means all links. */
 export function linkNameProblem(name: string): string | undefined {

@@ -187,7 +187,10 @@ test('a request counts the topics that an earlier one has just failed over', asy
 
 test('the forced deletion of a link rewinds the groups too', async () => {
   const fixture = await lagging()
-  await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
+  for (const validateOnly of [true, false]) {
+    const report = await fixture.engine.deleteLink('west', { force: true, validateOnly })
+    match(report.warnings.join('\n'), /^orders: Groups resume from the recovery point of .*: invoices\.$/m)
+  }
   equal(fixture.offsetOf(), 100)
 })
 

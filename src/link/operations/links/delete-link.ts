@@ -20,7 +20,9 @@ import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
 import { assertStoppable, type FailoverOptions, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
+import type { ActionResult } from '../stop/mirror-positions.ts'
 import { planRecovery } from '../stop/plan-recovery.ts'
+import { reportRecovery } from '../stop/recovery-report.ts'
 import { deletionWarnings, endRetryWindows, isInRetryWindow } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
@@ -59,9 +61,10 @@ export async function deleteLink(
       .mirrorsOf(link.linkId)
       .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
     const running = context.desired.mirrorsOf(link.linkId).filter(mirror => mirror.state !== 'STOPPED')
+    const { warningsOf } = await recoveryOf(context, link.linkId, { running, isPreview: true })
     const refusals = await warningsByTopic(running, async mirror => {
       const { blocker, warnings } = await previewRelease(context.destination, mirror)
-      return blocker === undefined ? warnings : [blocker]
+      return warningsOf(mirror, { ...NO_RESULT, warnings: blocker === undefined ? warnings : [blocker] })
     })
     return {
       failedOver: open,
@@ -151,11 +154,11 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     .toArray())
     await context.operations.run(topicNameQueue(creation.mirrorTopic), () => finishMirrorCreation(context, creation))
   const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
-  const plan = await planRecovery(context, linkId, { topics: running.map(({ mirrorTopic }) => mirrorTopic) })
-  const options = { alone: true, phases: new Phases(context.clock), recovery: plan?.choice }
+  const { recovery, warningsOf } = await recoveryOf(context, linkId, { running, isPreview: false })
+  const options = { alone: true, phases: new Phases(context.clock), recovery }
   // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
-  const ofStops = await warningsByTopic(running, ({ mirrorTopic }) =>
-    ensureStopped(context, { linkId, mirrorTopic }, options),
+  const ofStops = await warningsByTopic(running, async mirror =>
+    warningsOf(mirror, await ensureStopped(context, { linkId, mirrorTopic: mirror.mirrorTopic }, options)),
   )
   const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
   await context.operations.run(linkQueue(linkId), async () => {
@@ -172,14 +175,36 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
   return warnings
 }
 
-/** Resolves to warnings. Also succeeds if another request has stopped the mirror, or its topic was deleted. */
-async function ensureStopped(context: Context, id: MirrorId, options: FailoverOptions): Promise<readonly string[]> {
+const NO_RESULT: ActionResult = { partitions: [], openTransactions: 0 }
+
+/** The recovery point of the deletion's failover. `warningsOf` adds what it means for a mirror's groups. */
+async function recoveryOf(
+  context: Context,
+  linkId: LinkRecord['linkId'],
+  { running, isPreview }: { readonly running: readonly MirrorRecord[]; readonly isPreview: boolean },
+): Promise<
+  Pick<FailoverOptions, 'recovery'> & { warningsOf(of: MirrorRecord, result: ActionResult): readonly string[] }
+> {
+  const topics = running.map(({ mirrorTopic }) => mirrorTopic)
+  const plan = await planRecovery(context, linkId, { topics, previews: isPreview ? new Map() : undefined })
+  const report = plan && (await reportRecovery(context, linkId, plan))
+  return {
+    recovery: plan?.choice,
+    warningsOf({ mirrorTopic: mirrorTopicName }, result) {
+      const row = { ...result, mirrorTopicName, errorCode: null, errorMessage: null, lags: [] }
+      return (report?.(row) ?? row).warnings ?? []
+    },
+  }
+}
+
+/** Also succeeds if another request has stopped the mirror, or its topic was deleted. */
+async function ensureStopped(context: Context, id: MirrorId, options: FailoverOptions): Promise<ActionResult> {
   try {
-    return (await failOverMirror(context, id, options)).warnings ?? []
+    return await failOverMirror(context, id, options)
   } catch (error) {
     const record = context.desired.mirror(id.linkId, id.mirrorTopic)
     if (record !== undefined && record.state !== 'STOPPED') throw error
-    return []
+    return NO_RESULT
   }
 }
 

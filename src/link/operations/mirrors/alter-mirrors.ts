@@ -17,7 +17,7 @@ import type { RecoveryChoice } from '../../state/records/mirror-record.ts'
 import { eventOfAction } from '../../state/records/mirror-topic-state.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
-import type { ActionResult } from '../stop/mirror-positions.ts'
+import type { ActionResult, RowReport } from '../stop/mirror-positions.ts'
 import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
 import { planRecovery } from '../stop/plan-recovery.ts'
 import { reportRecovery, reportUnrewound, suggestProgressTopics } from '../stop/recovery-report.ts'
@@ -102,7 +102,7 @@ interface Plan extends AlterMirrorsRequest {
 
 interface Preparation {
   /** Adds what was found to the row of one topic. */
-  readonly report: (row: AlterMirrorRow) => AlterMirrorRow
+  readonly report: RowReport
   readonly recovery?: RecoveryChoice | undefined
 }
 

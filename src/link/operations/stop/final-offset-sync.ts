@@ -24,6 +24,7 @@ import { rewindReason } from '../../tasks/groups/plan-group.ts'
 import { holdsSourceLog, localMirrors } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
+import type { RowReport } from './mirror-positions.ts'
 
 type Context = Pick<
   OperationContext,
@@ -38,7 +39,7 @@ const NAMED_GROUPS_MAX = 10
 
 interface FinalSync {
   /** Adds the report on the groups to the row of one topic. */
-  readonly report: (row: AlterMirrorRow) => AlterMirrorRow
+  readonly report: RowReport
   /** Only in a dry run: the state records that the sync would write, by group. */
   readonly previews?: ReadonlyMap<string, readonly WrittenOffset[]>
 }
@@ -69,7 +70,7 @@ export async function syncOffsetsForFailover(
     return isMissed ? { ...view, state: 'STALE', reason: 'the final sync did not cover this offset' } : view
   })
   const byTopic = viewsByTopic(views, mirrors)
-  const report: FinalSync['report'] = row => {
+  const report: RowReport = row => {
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = summarize(ofTopic, row)
@@ -100,7 +101,7 @@ export async function previewOffsetsForFailover(
     checkGroupOffsets(context, link.linkId),
   ])
   const byTopic = viewsByTopic(groupOffsetViews(context, link.name), scope.mirrors)
-  const report: FinalSync['report'] = row => {
+  const report: RowReport = row => {
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = new Map(summarize(ofTopic, row).map(summary => [summary.group, summary]))

@@ -9,6 +9,9 @@ import { partitionReportOf } from '../../views/lag-view.ts'
 /** What an action did to one topic, or would do. */
 export type ActionResult = Omit<AlterMirrorRow, 'mirrorTopicName' | 'errorCode' | 'errorMessage' | 'lags'>
 
+/** Adds to the row of one topic what was found for the whole request. */
+export type RowReport = (row: AlterMirrorRow) => AlterMirrorRow
+
 export function mirrorPositions(
   context: Pick<OperationContext, 'changes' | 'destination' | 'nodes' | 'clock' | 'runtime'>,
   id: MirrorId,

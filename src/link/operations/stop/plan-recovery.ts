@@ -34,10 +34,12 @@ export interface RecoveryPlan {
   /** How much newer than the recovery point the latest commit is. */
   readonly rewindMs: number
   readonly rewindMaxMs: number
-  /** The topics of earlier failovers that would make the recovery point older. Without any, its time is infinite. */
-  readonly stoppedBefore: { readonly topics: readonly string[]; readonly pointMs: number }
+  /** The topics of earlier failovers that would make the recovery point older, if there are any. */
+  readonly stoppedBefore: { readonly topics: readonly string[]; readonly pointMs: number } | undefined
   /** The request's mirrors that the recovery point is about. */
   readonly mirrors: readonly MirrorRecord[]
+  /** Those of them that keep records which the source has deleted. */
+  readonly trailing: ReadonlySet<string>
   /** The synced offsets in the topics that this request stops. */
   readonly offsets: readonly SyncedOffset[]
 }
@@ -56,8 +58,9 @@ export async function planRecovery(
   const { points } = groupStates
   const { topics, previews, useRecoveryPoint, useLatestOffsets } = request
   const names = new Set(topics)
-  const mirrors = points.members().filter(({ mirrorTopic }) => names.has(mirrorTopic))
-  const stopped = points.members().filter(({ mirrorTopic, state }) => state === 'STOPPED' && !names.has(mirrorTopic))
+  const members = points.members()
+  const mirrors = members.filter(({ mirrorTopic }) => names.has(mirrorTopic))
+  const stopped = members.filter(({ mirrorTopic, state }) => state === 'STOPPED' && !names.has(mirrorTopic))
   await withDeadline(clock, CHECK_MS, () => points.check([...mirrors, ...stopped])).catch(() => {})
   const { timeMs: pointMs, heldBackBy } = points.pointOf(mirrors)
 
@@ -77,6 +80,7 @@ export async function planRecovery(
   const choice = pointMs === undefined ? undefined : { pointMs, rewinds }
   const { timeMs: olderMs = 0, heldBackBy: lagging } = points.pointOf([...mirrors, ...stopped])
   const earlier = olderMs < (pointMs ?? 0) ? lagging.filter(topic => !names.has(topic)) : []
-  const stoppedBefore = { topics: earlier, pointMs: earlier.length > 0 ? olderMs : Number.POSITIVE_INFINITY }
-  return { request, choice, heldBackBy, rewindMs, rewindMaxMs, stoppedBefore, mirrors, offsets }
+  const stoppedBefore = earlier.length > 0 ? { topics: earlier, pointMs: olderMs } : undefined
+  const trailing = new Set(mirrors.flatMap(record => (points.trailsLogStart(record) ? record.mirrorTopic : [])))
+  return { request, choice, heldBackBy, rewindMs, rewindMaxMs, stoppedBefore, mirrors, trailing, offsets }
 }

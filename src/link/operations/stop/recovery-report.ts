@@ -16,12 +16,11 @@ import { placeText } from '../../tasks/groups/plan-group.ts'
 import { uncoveredGroupWarnings } from '../../tasks/recovery/uncovered-groups.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { NAMED_TOPICS_MAX } from '../../views/recovery-view.ts'
+import type { RowReport } from './mirror-positions.ts'
 import type { RecoveryPlan, RecoveryRequest, SyncedOffset } from './plan-recovery.ts'
 import { type RecoveredTopic, recoveryWarner } from './recovery-warnings.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'nodes'>
-
-type RowReport = (row: AlterMirrorRow) => AlterMirrorRow
 
 /** Where a group resumes in one partition. Undefined if it stays at its latest commit. */
 type Resumption = (offset: SyncedOffset, record: MirrorRecord) => number | undefined
@@ -34,20 +33,12 @@ const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHE
 
 /** The result takes a row that already lists its groups. */
 export async function reportRecovery(context: Context, linkId: Uuid, plan: RecoveryPlan): Promise<RowReport> {
-  const { request, choice, heldBackBy, offsets } = plan
+  const { request, choice, heldBackBy, offsets, trailing } = plan
   const isUncovered = ({ latest }: SyncedOffset): boolean => latest.sinceMs >= (choice?.pointMs ?? 0)
   const inUse = await groupsInUse(context, choice?.rewinds ? offsets.filter(isUncovered) : [])
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
   const warn = recoveryWarner(plan)
-  // The stop ends the reports.
-  const trailing = new Set(
-    plan.mirrors
-      .filter(record =>
-        record.startOffsets.some((_, partition) => partitionReportOf(context, record, partition)?.trailsLogStart),
-      )
-      .map(({ mirrorTopic }) => mirrorTopic),
-  )
   const recovery = {
     timeMs: choice?.pointMs ?? null,
     isUsed: choice?.rewinds ?? false,

@@ -35,7 +35,8 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => s
     return [
       !choice?.rewinds && uncovered.offsets.length > 0 && latestWarning(plan, cause),
       gaps.length > 0 && `${gaps.join(' ')} ${RISK}`,
-      topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
+      stoppedBefore &&
+        topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
         `An earlier failover left out records of these topics: ${listed(stoppedBefore.topics)}. ` +
           'Groups produce such output again only if the request names those topics too.',
       ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : []),
@@ -80,7 +81,9 @@ function rewindWarnings(
 function latestWarning({ request, choice, rewindMs, rewindMaxMs }: RecoveryPlan, cause: string): string {
   if (!choice) return `Groups keep their latest offsets, because there is no recovery point. ${cause} ${RISK}`
   if (request.useLatestOffsets) return `Groups keep their latest offsets, as requested. ${cause} ${RISK}`
-  const remedy = request.previews ? ' To rewind the groups, add --use-recovery-point (use_recovery_point).' : ''
+  const remedy = request.previews
+    ? ' To rewind the groups, fail over with --use-recovery-point (use_recovery_point).'
+    : ''
   return (
     `Groups keep their latest offsets, which are ${durationText(rewindMs)} newer than the recovery point. ` +
     `The limit is ${durationText(rewindMaxMs)} (${REWIND_KEY}). ${cause} ${RISK}${remedy}`

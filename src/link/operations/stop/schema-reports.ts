@@ -3,9 +3,9 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
+import type { RowReport } from './mirror-positions.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'runtime' | 'clock'>
-type Report = (row: AlterMirrorRow) => AlterMirrorRow
 
 /** After this long, a dry run reports the previous round. */
 const PREVIEW_MS = 5000
@@ -16,7 +16,7 @@ const warned = (row: AlterMirrorRow, ...warnings: string[]): AlterMirrorRow => (
 })
 
 /** Reads only memory, so that a failover waits for no registry. Call it before the mirrors stop. */
-export function schemasAtFailover({ desired, runtime, clock }: Context, linkId: Uuid): Report {
+export function schemasAtFailover({ desired, runtime, clock }: Context, linkId: Uuid): RowReport {
   const schemas = runtime(linkId)?.schemas
   if (!schemas?.isEnabled) return row => row
   const { status } = schemas
@@ -39,7 +39,7 @@ export async function schemasAtPromote(
   { desired, runtime, clock }: Context,
   { linkId }: { readonly linkId: Uuid },
   { validateOnly, isPoll }: { readonly validateOnly: boolean; readonly isPoll?: boolean },
-): Promise<Report> {
+): Promise<RowReport> {
   const link = runtime(linkId)
   if (!link?.schemas.isEnabled) return row => row
   const round = async () => await link.task('SchemaSync')?.runNow()

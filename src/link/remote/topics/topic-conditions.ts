@@ -5,8 +5,9 @@
 
 import type { OperationalError } from '../../../core/errors.ts'
 import { linkError } from '../../api/errors.ts'
+import { topicNameProblem } from '../../config/config-values.ts'
 import { decidingFilters, filterText } from '../../config/name-filters.ts'
-import { isLeftOutOfAutoCreate, isNeverMirrored, topicNameProblem } from '../../config/topic-rules.ts'
+import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../config/topic-rules.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import type { TopicOrigin } from '../status/chain-rules.ts'
 import { grantHint } from './grant-hint.ts'
