@@ -9,6 +9,7 @@ import {
   type Fetched,
   type FetchRange,
   fetchPartitions,
+  findRecords,
   LATEST,
   listOffsets,
   offsetForLeaderEpoch,
@@ -23,6 +24,7 @@ const ROOM_BYTES = 16 * 1024
 /** Concurrent calls share one request per broker. A call rejects with its own BrokerError, or a connection's error. */
 export class BrokerClient {
   readonly listOffset
+  readonly findRecord
   readonly endOfEpoch
   readonly #describeProducers
   readonly abortTransaction
@@ -33,6 +35,7 @@ export class BrokerClient {
 
   constructor(connections: Connections) {
     this.listOffset = perBroker(connections, listOffsets)
+    this.findRecord = perBroker(connections, findRecords)
     this.endOfEpoch = perBroker(connections, offsetForLeaderEpoch)
     this.#describeProducers = perBroker(connections, describeProducers)
     this.abortTransaction = perBroker(connections, writeAbortMarkers)

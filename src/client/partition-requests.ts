@@ -59,7 +59,14 @@ export interface OffsetLookup extends TopicPartition {
   readonly timeoutMs?: number
 }
 
-export const listOffsets: SharedApi<OffsetLookup, number> = {
+/** The offset is -1 if no record matches. */
+export interface FoundRecord {
+  readonly offset: number
+  readonly timestamp: bigint
+  readonly leaderEpoch: number
+}
+
+export const findRecords: SharedApi<OffsetLookup, FoundRecord> = {
   keyOf,
   variantOf: ({ replicaId, isolationLevel = 0, timeoutMs }) => `${replicaId} ${isolationLevel} ${timeoutMs}`,
   async send(connection, items) {
@@ -72,7 +79,18 @@ export const listOffsets: SharedApi<OffsetLookup, number> = {
     }))
     const { response } = await connection.send(ListOffsetsApi, { replicaId, isolationLevel, topics, timeoutMs })
     const entryOf = entriesOf('ListOffsets', response.topics)
-    return item => offsetFromWire(entryOf(item).offset)
+    return item => {
+      const { offset, timestamp, leaderEpoch } = entryOf(item)
+      return { offset: offsetFromWire(offset), timestamp, leaderEpoch }
+    }
+  },
+}
+
+export const listOffsets: SharedApi<OffsetLookup, number> = {
+  ...findRecords,
+  async send(connection, items) {
+    const resultOf = await findRecords.send(connection, items)
+    return item => resultOf(item).offset
   },
 }
 
@@ -154,6 +172,8 @@ export interface Fetched {
   readonly highWatermark: number
   /** Under read_committed, the base offsets of the batches of aborted transactions. */
   readonly abortedBatches?: ReadonlySet<number> | undefined
+  /** The same as the broker lists them. */
+  readonly abortedTransactions?: readonly { readonly producerId: bigint; readonly firstOffset: bigint }[]
   /** The replica to read from instead (KIP-392), or -1. Only a fetch that any replica may serve is redirected. */
   readonly preferredReadReplica: number
 }
@@ -216,7 +236,8 @@ export const fetchPartitions: SharedApi<FetchRange & { roomBytes: number }, Fetc
         return usedBytes + item.roomBytes > maxBytes / 2 ? item.roomBytes : 4 * item.roomBytes
       const fetched = { records, highWatermark: isThrottled ? -1 : offsetFromWire(highWatermark), preferredReadReplica }
       if (isolationLevel === 0) return fetched
-      return { ...fetched, abortedBatches: abortedBatchesOf(records, entry.abortedTransactions) }
+      const abortedTransactions = entry.abortedTransactions ?? []
+      return { ...fetched, abortedTransactions, abortedBatches: abortedBatchesOf(records, abortedTransactions) }
     }
   },
 }

@@ -209,10 +209,12 @@ export abstract class ClusterDestination implements ImageSubscriber {
 
   async openMirrorLog(topicId: Uuid, partition: number): Promise<LocalMirrorLog> {
     const { replicas } = this.#options
-    return new LocalMirrorLog(replicas.lookup(topicId, partition), replicas, {
+    const log = new LocalMirrorLog(replicas.lookup(topicId, partition), replicas, {
       reclaim: this.#options.reclaim,
       diskSlots: this.#diskSlots,
     })
+    await log.completeProducers()
+    return log
   }
 
   protected async appendAbortMarkers(topicId: Uuid, partition: number): Promise<number> {

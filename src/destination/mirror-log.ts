@@ -16,6 +16,7 @@ import { type MirrorContext, MirrorWriter } from '../replica/mirror-writer.ts'
 import type { Partition } from '../replica/partition.ts'
 import { PartitionUnavailable } from '../replica/partition-unavailable.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
+import { estimatedBytesAtRisk } from '../replica/tail/tail-retention.ts'
 import { isThinned } from './compaction-traces.ts'
 import type { LockstepLog } from './producer-logs.ts'
 
@@ -75,6 +76,12 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   async reclaim(): Promise<void> {
     const { partition, mirror } = this.#current()
     await conflicts(this.#reclaim?.reclaim(partition, mirror) ?? Promise.resolve())
+    await this.completeProducers()
+  }
+
+  /** A node that has only the tail of the log must ask a Kafka broker for the producers before it. */
+  completeProducers(): Promise<void> {
+    return conflicts(this.#current().mirror.completeProducers())
   }
 
   startAt(offset: number): Promise<MirrorLogState> {
@@ -112,12 +119,12 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   }
 
   lastBatch(): Promise<{ baseOffset: number; lastOffset: number; crc: number } | undefined> {
-    return this.#current().partition.log.lastBatch()
+    return this.#current().partition.whole.lastBatch()
   }
 
   async readBatches({ offset, maxBytes }: { offset: number; maxBytes: number }): Promise<Buffer> {
-    const { log, name } = this.#current().partition
-    const result = await log.read({ offset, maxBytes, maxOffset: log.logEndOffset, minOneBatch: true })
+    const { log, whole, name } = this.#current().partition
+    const result = await whole.read({ offset, maxBytes, maxOffset: log.logEndOffset, minOneBatch: true })
     if (result.kind === 'batches') return result.records
     throw new RangeError(`${name} holds offsets ${result.logStartOffset} to ${result.logEndOffset - 1}, not ${offset}`)
   }
@@ -139,8 +146,11 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   }
 
   retentionBytesAtRisk(limits: RetentionLimits): Promise<number> {
-    const { log, highWatermark } = this.#current().partition
-    return log.cleaning.condemnedBytes(highWatermark, { nowMs: this.#replicas.clock.nowMs(), limits })
+    const { partition } = this.#current()
+    const { log, highWatermark } = partition
+    const nowMs = this.#replicas.clock.nowMs()
+    if (log.tail.isPartial) return estimatedBytesAtRisk(partition, limits, nowMs)
+    return log.cleaning.condemnedBytes(highWatermark, { nowMs, limits })
   }
 
   flush(): Promise<void> {

@@ -209,15 +209,17 @@ export async function writeBatches(
   how: { together: boolean; lastOffset: number; cursor: BatchCursor; uncached?: boolean },
 ): Promise<void> {
   const { cursor, lastOffset } = how
+  const { segmentBytesMax = Number.POSITIVE_INFINITY } = how.together ? {} : contents.environment
+  const segmentBytes = Math.min(contents.config.segmentBytes, segmentBytesMax)
   let start = 0
   while (start < batches.length) {
-    let end = runEnd(contents, batches, { start, lastOffset, cursor })
+    let end = runEnd(contents, batches, { start, lastOffset, cursor, segmentBytes })
     const left = batches.length - start
     const splits = how.together && end < batches.length && left <= contents.config.segmentBytes
     if (end === start || splits) {
       cursor.moveTo(batches, start)
       await startSegmentFor(contents, cursor)
-      end = runEnd(contents, batches, { start, lastOffset, cursor })
+      end = runEnd(contents, batches, { start, lastOffset, cursor, segmentBytes })
     }
     const isWhole = start === 0 && end === batches.length
     await writeRun(contents, isWhole ? batches : batches.subarray(start, end), how)
@@ -237,20 +239,25 @@ async function startSegmentFor(contents: LogContents, { baseOffset, lastOffset }
 function runEnd(
   contents: LogContents,
   batches: Buffer,
-  { start, lastOffset, cursor }: { start: number; lastOffset: number; cursor: BatchCursor },
+  {
+    start,
+    lastOffset,
+    cursor,
+    segmentBytes,
+  }: { start: number; lastOffset: number; cursor: BatchCursor; segmentBytes: number },
 ): number {
   const { config, environment } = contents
   const { active } = contents.segments
   cursor.moveTo(batches, start)
   if (active.isOver(cursor, config, environment.clock.nowMs())) return start
-  const allFit = active.sizeBytes + batches.length - start <= config.segmentBytes && active.covers(lastOffset)
+  const allFit = active.sizeBytes + batches.length - start <= segmentBytes && active.covers(lastOffset)
   if (allFit) return batches.length
   let end = start
   while (end < batches.length) {
     cursor.moveTo(batches, end)
     const sizeBytes = active.sizeBytes + end - start
     // A batch larger than a segment has one of its own.
-    const fits = sizeBytes === 0 || sizeBytes + cursor.sizeBytes <= config.segmentBytes
+    const fits = sizeBytes === 0 || sizeBytes + cursor.sizeBytes <= segmentBytes
     if (!fits || !active.covers(cursor.lastOffset)) break
     end += cursor.sizeBytes
   }

@@ -1,6 +1,8 @@
 /** Reduces a damaged replicated log to an intact prefix, so that replication restores the rest; recovery calls it. */
 import { isIntact } from './damage.ts'
+import type { DroppedRanges } from './dropped-ranges.ts'
 import { LEADER_EPOCH_CHECKPOINT, parseSegmentFileName } from './file-names.ts'
+import { LeaderEpochs } from './leader-epochs.ts'
 import type { LogEnvironment } from './log-contents.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentInventory } from './segment-inventory.ts'
@@ -17,24 +19,39 @@ interface StoredLog {
   readonly logStartOffset: number
 }
 
-/** Deletes everything from the first missing or resized segment on. Returns true if the directory changed. */
+/**
+ * Completes an interrupted drop, and deletes everything from the first missing or resized segment on. Returns true if
+ * the directory changed.
+ */
 export async function dropDamagedSegments(
   { environment: { fs, logger }, directory, name, logStartOffset }: StoredLog,
-  inventory: SegmentInventory,
+  { inventory, dropped }: { readonly inventory: SegmentInventory; readonly dropped: DroppedRanges },
   fileNames: readonly string[],
 ): Promise<boolean> {
-  const files = fileNames.toSorted().flatMap(fileName => {
+  const all = fileNames.toSorted().flatMap(fileName => {
     const parsed = parseSegmentFileName(fileName)
     return parsed ? [{ fileName, ...parsed }] : []
   })
+  const files = all.filter(({ offset }) => offset >= dropped.endOffset)
+  for (const { fileName } of all.slice(0, all.length - files.length)) await fs.remove(`${directory}/${fileName}`)
   const firstBase = files.find(({ kind }) => kind === 'log')?.offset ?? logStartOffset
-  const from = firstBase > logStartOffset ? 0 : await inventory.firstDamaged()
-  if (from === undefined) return false
+  const isPartial = dropped.endOffset > logStartOffset
+  // The local batches cannot show the leader epochs of the dropped ones.
+  const isBroken = isPartial
+    ? firstBase !== dropped.endOffset ||
+      !(await LeaderEpochs.load(fs, `${directory}/${LEADER_EPOCH_CHECKPOINT}`)).latest
+    : firstBase > logStartOffset
+  const from = isBroken ? 0 : await inventory.firstDamaged()
+  if (from === undefined) return files.length < all.length
   logger.error('a log segment is missing or damaged; the log is truncated and will be fetched from the leader', {
     log: name,
     offset: Math.max(from, logStartOffset),
   })
-  if (from <= firstBase) await fs.remove(`${directory}/${LEADER_EPOCH_CHECKPOINT}`)
+  if (from <= firstBase) {
+    await dropped.remove()
+    dropped.reset(0)
+    await fs.remove(`${directory}/${LEADER_EPOCH_CHECKPOINT}`)
+  }
   for (const { fileName, offset } of files.reverse()) if (offset >= from) await fs.remove(`${directory}/${fileName}`)
   await fs.syncDirectory(directory)
   return true

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
+import type { DroppedRanges } from './dropped-ranges.ts'
 import type { FileSystem } from './file-system.ts'
 import type { IndexCache } from './index-cache.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
@@ -23,6 +24,8 @@ export interface LogEnvironment {
   readonly cache: IndexCache
   readonly clock: Clock
   readonly logger: Logger
+  /** Limits the segments of mirrored and replicated batches, so that a small tail consists of many. */
+  readonly segmentBytesMax?: number | undefined
 }
 
 export class LogContents {
@@ -36,6 +39,9 @@ export class LogContents {
   readonly snapshots: SnapshotFiles
   /** Kept only for logs that other brokers replicate. */
   readonly inventory: SegmentInventory | undefined
+  readonly dropped: DroppedRanges
+  /** What another replica has added to the producers is not durable, so a log with a dropped range begins without. */
+  knowsProducers: boolean
   config: LogConfig
   logStartOffset = 0
   logEndOffset = 0
@@ -61,6 +67,7 @@ export class LogContents {
     producers: ProducerState
     snapshots: SnapshotFiles
     inventory?: SegmentInventory | undefined
+    dropped: DroppedRanges
     config: LogConfig
   }) {
     this.environment = parts.environment
@@ -71,12 +78,23 @@ export class LogContents {
     this.producers = parts.producers
     this.snapshots = parts.snapshots
     this.inventory = parts.inventory
+    this.dropped = parts.dropped
+    this.knowsProducers = parts.dropped.all.length === 0
     this.config = parts.config
   }
 
   /** Holds no batch, not even below the log start. */
   get isEmpty(): boolean {
-    return this.segments.sizeBytes === 0
+    return this.segments.sizeBytes === 0 && !this.isPartial
+  }
+
+  get localStartOffset(): number {
+    return Math.max(this.logStartOffset, this.dropped.endOffset)
+  }
+
+  /** True if records above the log start were dropped. */
+  get isPartial(): boolean {
+    return this.dropped.endOffset > this.logStartOffset
   }
 
   /** Lists the closed segments that end within (`above`, `upTo`] in the inventory. They must be durable. */

@@ -10,7 +10,7 @@
  * is set; `conflict` a compare-and-set append found another log end; `stale-epoch` the leader epoch is older than the
  * newest one in the log; `out-of-order` the batches do not ascend or start below the log end; `corrupt` bytes that are
  * not whole record batches; `too-large` a batch can never fit a segment; `out-of-range` an offset outside of the log
- * was named; `topic-id` the directory belongs to another topic of that name; `identity` the data directory belongs to
+ * was named; `dropped` only other replicas have that offset; `topic-id` the directory belongs to another topic of that name; `identity` the data directory belongs to
  * another cluster or node.
  */
 export type LogErrorKind =
@@ -22,6 +22,7 @@ export type LogErrorKind =
   | 'corrupt'
   | 'too-large'
   | 'out-of-range'
+  | 'dropped'
   | 'topic-id'
   | 'identity'
 

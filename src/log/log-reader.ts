@@ -40,7 +40,7 @@ export type ReadResult =
       /** Where the next read continues; `offset` itself if there was nothing. */
       readonly nextOffset: number
       /** Aborted transactions with records in it, if asked for. */
-      readonly aborted?: readonly AbortedTransaction[]
+      readonly aborted?: readonly Pick<AbortedTransaction, 'producerId' | 'firstOffset'>[]
     }
   | { readonly kind: 'offset-out-of-range'; readonly logStartOffset: number; readonly logEndOffset: number }
 
@@ -83,6 +83,7 @@ export class LogReader {
       const { name, logStartOffset, logEndOffset } = this.#contents
       // A segment can go while it is being read, because the log start passed it.
       if (request.offset < logStartOffset) return { kind: 'offset-out-of-range', logStartOffset, logEndOffset }
+      this.#assertLocal(request.offset)
       if (error instanceof CorruptSegment) throw error
       throw new LogError('storage', `${name} cannot be read at offset ${request.offset}`, { cause: error })
     }
@@ -93,6 +94,7 @@ export class LogReader {
     if (request.offset < logStartOffset || request.offset > logEndOffset) {
       return { kind: 'offset-out-of-range', logStartOffset, logEndOffset }
     }
+    this.#assertLocal(request.offset)
     const bound = Math.min(request.maxOffset, logEndOffset)
     const nothing: ReadResult = { kind: 'batches', records: NOTHING, nextOffset: request.offset }
     if (request.offset >= bound) return nothing
@@ -114,6 +116,11 @@ export class LogReader {
     const found = { kind: 'batches', records: bytes.subarray(0, end), nextOffset } as const
     if (!request.withAborted || end === 0) return found
     return { ...found, aborted: await abortedTransactions(this.#contents, request.offset, nextOffset) }
+  }
+
+  #assertLocal(offset: number): void {
+    const { name, localStartOffset } = this.#contents
+    if (offset < localStartOffset) throw new LogError('dropped', `this node has dropped offset ${offset} of ${name}`)
   }
 
   async #find(offset: number): Promise<Place | undefined> {
@@ -139,7 +146,7 @@ export class LogReader {
     this.#places.set(offset, place)
     // A place below the log start offset would keep a deleted segment in memory.
     for (const oldest of this.#places.keys()) {
-      if (this.#places.size <= PLACES_MAX && oldest > this.#contents.logStartOffset) break
+      if (this.#places.size <= PLACES_MAX && oldest > this.#contents.localStartOffset) break
       this.#places.delete(oldest)
     }
   }

@@ -11,7 +11,9 @@ import { SerialQueue } from '../core/serial-queue.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { loadCleanShutdown, removeCleanShutdown, saveCleanShutdown } from './clean-shutdown.ts'
 import type { DamagePolicy } from './damage.ts'
+import { DROPPED_FILE } from './dropped-ranges.ts'
 import {
+  deletedDirectoryName,
   isDeletedDirectory,
   parsePartitionDirectory,
   partitionDirectoryName,
@@ -22,7 +24,7 @@ import { IndexCache } from './index-cache.ts'
 import type { LogCheckpoint } from './log-checkpoint.ts'
 import type { LogConfig } from './log-config.ts'
 import { LogError } from './log-error.ts'
-import { identifyDirectory, type MetaProperties } from './meta-properties.ts'
+import { identifyDirectory, type MetaProperties, saveMetaProperties } from './meta-properties.ts'
 import { nodeFileSystem } from './node-file-system.ts'
 import { PartitionLog } from './partition-log.ts'
 import { loadPartitionMetadata } from './partition-metadata.ts'
@@ -39,6 +41,8 @@ export interface LogStoreOptions {
   readonly fs?: FileSystem
   /** Topics whose logs are in the directory but are opened, and recovered, by others. */
   readonly foreignTopics?: readonly string[]
+  /** Set if logs may drop their older segments. Without it, a log that has done so is deleted, to be fetched again. */
+  readonly tails?: { readonly segmentBytesMax: number } | undefined
 }
 
 /** One partition found on disk. */
@@ -119,6 +123,7 @@ export class LogStore {
     const fs = options.fs ?? nodeFileSystem()
     await fs.createDirectory(directory)
     const meta = await identifyDirectory(fs, options)
+    await markTails(fs, options, meta)
     const shutdown = await loadCleanShutdown(fs, directory)
     const names = (await fs.list(directory)) ?? []
     for (const name of names.filter(isDeletedDirectory)) await fs.removeDirectory(`${directory}/${name}`)
@@ -192,6 +197,7 @@ export class LogStore {
         logger,
         fs: this.#fs,
         cache: this.#cache,
+        segmentBytesMax: this.#options.tails?.segmentBytesMax,
         recover,
         ...(storedTopicId ? { storedTopicId } : {}),
         checkpoint: this.#checkpointOf(name),
@@ -314,6 +320,23 @@ export class LogStore {
     })
     return result
   }
+}
+
+/** A directory is marked before its first log drops a segment, and until its last partial log is gone. */
+async function markTails(fs: FileSystem, options: LogStoreOptions, meta: MetaProperties): Promise<void> {
+  const { directory, logger } = options
+  const hasTails = options.tails !== undefined
+  if (hasTails === (meta.hasTails ?? false)) return
+  let logs = 0
+  for (const name of hasTails ? [] : ((await fs.list(directory)) ?? [])) {
+    const parsed = isOurs(name, options)
+    if (!parsed || !(await fs.list(`${directory}/${name}`))?.includes(DROPPED_FILE)) continue
+    await fs.rename(`${directory}/${name}`, `${directory}/${deletedDirectoryName(parsed.topic, parsed.partition)}`)
+    logs++
+  }
+  await fs.syncDirectory(directory)
+  await saveMetaProperties(fs, directory, { ...meta, hasTails })
+  if (logs > 0) logger.warn('the node has no limit any more, and fetches its partial logs again in full', { logs })
 }
 
 function isOurs(name: string, { foreignTopics = [] }: LogStoreOptions) {

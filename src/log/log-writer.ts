@@ -83,6 +83,14 @@ export class LogWriter {
     return this.#flusher.exclusive(work)
   }
 
+  /** Part of a change: makes the closed segments durable, and runs `work` with the recovery point while no flush runs. */
+  whenTidy(work: (recoveryPoint: number) => Promise<void>): Promise<void> {
+    return this.alone(async () => {
+      if (!this.#isTidy) await this.#flushPass()
+      await work(this.#recoveryPointBelow())
+    })
+  }
+
   /** Segments that it rolled are made durable in the background. */
   async append<T>(work: () => Promise<T>): Promise<T> {
     const result = await this.change(work)

@@ -9,7 +9,12 @@ export interface MetaProperties {
   readonly nodeId: number
   /** This directory's own id: the cluster assigns replicas to it. */
   readonly directoryId: Uuid
+  /** Its logs may lack records that only other replicas have. Such a directory has a version of its own. */
+  readonly hasTails?: boolean
 }
+
+/** Kafka and release 0.1.0 would take the start of a tail for the log start offset, and make followers delete the rest. */
+const TAILS_VERSION = '1-tails'
 
 const newMetaProperties = (identity: { clusterId: string; nodeId: number }): MetaProperties => ({
   ...identity,
@@ -28,24 +33,27 @@ export async function loadMetaProperties(fs: FileSystem, directory: string): Pro
   const clusterId = properties.get('cluster.id')
   const nodeId = Number(properties.get('node.id'))
   const directoryId = properties.get('directory.id') ?? ''
+  const hasTails = properties.get('version') === TAILS_VERSION
   if (
-    properties.get('version') !== '1' ||
+    (properties.get('version') !== '1' && !hasTails) ||
     !clusterId ||
     !Number.isInteger(nodeId) ||
     nodeId < 0 ||
     !isUuid(directoryId)
   )
     throw new LogError('identity', `${pathIn(directory)} is not a complete meta.properties of version 1`)
-  return { clusterId, nodeId, directoryId }
+  return { clusterId, nodeId, directoryId, ...(hasTails && { hasTails }) }
 }
 
-function saveMetaProperties(fs: FileSystem, directory: string, meta: MetaProperties): Promise<void> {
+export function saveMetaProperties(fs: FileSystem, directory: string, meta: MetaProperties): Promise<void> {
   const lines = [
-    '#',
+    meta.hasTails
+      ? '# The logs are incomplete. Before a rollback, start once without lockstep.log.local.max.bytes.'
+      : '#',
     `cluster.id=${meta.clusterId}`,
     `directory.id=${meta.directoryId}`,
     `node.id=${meta.nodeId}`,
-    'version=1',
+    `version=${meta.hasTails ? TAILS_VERSION : 1}`,
   ]
   return saveFile(fs, pathIn(directory), `${lines.join('\n')}\n`)
 }

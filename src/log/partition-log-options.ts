@@ -23,6 +23,8 @@ export interface PartitionLogOptions {
   /** Default: the disk. */
   readonly fs?: FileSystem
   readonly cache?: IndexCache
+  /** See LogEnvironment. */
+  readonly segmentBytesMax?: number | undefined
   /** True unless the last stop was clean: then everything from the recovery point on is verified. */
   readonly recover: boolean
   /** Where log start and recovery point are kept; LogStore gives it. */

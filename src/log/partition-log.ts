@@ -19,6 +19,7 @@ import type { LogConfig } from './log-config.ts'
 import type { LogContents } from './log-contents.ts'
 import { type CorruptSegment, LogError } from './log-error.ts'
 import { LogReader, type ReadRequest, type ReadResult } from './log-reader.ts'
+import { LogTail } from './log-tail.ts'
 import { LogWriter } from './log-writer.ts'
 import { nodeFileSystem } from './node-file-system.ts'
 import type { PartitionLogOptions } from './partition-log-options.ts'
@@ -47,6 +48,7 @@ export class PartitionLog {
   readonly directory: string
   /** The cleaner's door. */
   readonly cleaning: LogCleaning
+  readonly tail: LogTail
   readonly #contents: LogContents
   readonly #writer: LogWriter
   readonly #reader: LogReader
@@ -60,12 +62,13 @@ export class PartitionLog {
     const checkpoint = options.checkpoint ?? noCheckpoint
     this.#writer = new LogWriter(contents, checkpoint)
     this.cleaning = new LogCleaning({ contents, writer: this.#writer, checkpoint })
+    this.tail = new LogTail(this.#parts, () => this.cleaning.cleanedOffset)
     this.#reader = new LogReader(contents)
   }
 
   /** Opens, recovers or creates the log. What recovery found above `flushedOffset` is durable after the next flush. */
   static async open(options: PartitionLogOptions): Promise<PartitionLog> {
-    const { directory, clock, logger, config } = options
+    const { directory, clock, logger, config, segmentBytesMax } = options
     const fs = options.fs ?? nodeFileSystem()
     const stored = options.storedTopicId ?? (await loadPartitionMetadata(fs, directory))
     if (stored && options.topicId && stored !== options.topicId) {
@@ -73,7 +76,7 @@ export class PartitionLog {
     }
     const { logStartOffset, recoveryPoint } = (options.checkpoint ?? noCheckpoint).load()
     const contents = await loadLog({
-      environment: { fs, cache: options.cache ?? new IndexCache(), clock, logger },
+      environment: { fs, cache: options.cache ?? new IndexCache(), clock, logger, segmentBytesMax },
       directory,
       name: partitionDirectoryName(options.topic, options.partition),
       config,

@@ -119,6 +119,21 @@ export class ProducerState {
     this.#recent = undefined
   }
 
+  /** Adds the producers and open transactions that this state lacks, from another replica with the same log end. */
+  complete(others: readonly ProducerEntry[]): void {
+    for (const other of others) {
+      const entry = this.#entries.get(other.producerId) ?? other
+      this.add(entry)
+      // A transaction may have begun before the first of its batches that this log has.
+      if (other.transactionFirstOffset >= 0) entry.transactionFirstOffset = other.transactionFirstOffset
+      if (!entry.lastBatch && entry.producerEpoch === other.producerEpoch) entry.batches.push(...other.batches)
+      entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, other.coordinatorEpoch)
+    }
+    const open = [...this.#entries.values()].filter(entry => entry.transactionFirstOffset >= 0)
+    open.sort((a, b) => a.transactionFirstOffset - b.transactionFirstOffset)
+    this.#open = new Map(open.map(entry => [entry.producerId, entry]))
+  }
+
   /** The state as a snapshot file. */
   encode(): Buffer {
     const largest = this.#largest

@@ -5,6 +5,7 @@
 import type { BatchCursor } from '../protocol/batches/batch-cursor.ts'
 import { endInterruptedSwap } from './cleaner/interrupted-swap.ts'
 import { type DamagePolicy, type InvalidTail, isIntact, requireTornTail } from './damage.ts'
+import { DroppedRanges } from './dropped-ranges.ts'
 import { LEADER_EPOCH_CHECKPOINT, parseSegmentFileName } from './file-names.ts'
 import { dropDamagedSegments, hasIntactTail } from './intact-prefix.ts'
 import { type EpochEntry, LeaderEpochs } from './leader-epochs.ts'
@@ -94,6 +95,7 @@ async function openFiles(options: LoadOptions): Promise<OpenedFiles> {
     producers: new ProducerState(),
     snapshots: new SnapshotFiles(fs, directory, files.snapshots),
     inventory,
+    dropped: files.dropped,
   })
   const unusable = new Set<Segment>()
   for (const baseOffset of files.bases) {
@@ -113,7 +115,8 @@ async function openFiles(options: LoadOptions): Promise<OpenedFiles> {
   const tail = inventory && isTrusted ? contents.segments.all.findLast(({ sizeBytes }) => sizeBytes > 0) : undefined
   if (tail && !unusable.has(tail) && !(await hasIntactTail(tail))) unusable.add(tail)
   contents.logEndOffset = end?.nextOffset ?? contents.segments.active.baseOffset
-  contents.logStartOffset = Math.max(options.logStartOffset, contents.segments.first.baseOffset)
+  const isPartial = files.dropped.endOffset > options.logStartOffset
+  contents.logStartOffset = Math.max(options.logStartOffset, isPartial ? 0 : contents.segments.first.baseOffset)
   return { contents, unusable, created: files.bases.length === 0 }
 }
 
@@ -124,7 +127,8 @@ async function listFiles(options: LoadOptions, inventory: SegmentInventory | und
   if (!names) await environment.fs.createDirectory(directory)
   if (names && (await endInterruptedSwap(environment.fs, directory, names)))
     names = await environment.fs.list(directory)
-  if (names && inventory && (await dropDamagedSegments(options, inventory, names)))
+  const dropped = await DroppedRanges.load(environment.fs, directory, names ?? [])
+  if (names && inventory && (await dropDamagedSegments(options, { inventory, dropped }, names)))
     names = await environment.fs.list(directory)
   const files = (names ?? []).flatMap(name => ({ name, ...parseSegmentFileName(name) }))
   const offsetsOf = (kind: string) => files.flatMap(file => (file.kind === kind ? [file.offset ?? 0] : []))
@@ -134,7 +138,7 @@ async function listFiles(options: LoadOptions, inventory: SegmentInventory | und
     const orphan = isIndex && offset !== undefined && !bases.includes(offset)
     if (orphan || /\.(tmp|deleted)$/.test(name)) await environment.fs.remove(`${directory}/${name}`)
   }
-  return { bases, snapshots: offsetsOf('snapshot'), withTransactions: new Set(offsetsOf('txnindex')) }
+  return { bases, dropped, snapshots: offsetsOf('snapshot'), withTransactions: new Set(offsetsOf('txnindex')) }
 }
 
 /** Index of the first segment whose contents or indexes cannot be trusted; the number of segments if there is none. */

@@ -28,6 +28,7 @@ export async function truncateTo(contents: LogContents, end: number): Promise<vo
   contents.logEndOffset = end
   contents.compactedTo = Math.min(contents.compactedTo, end)
   await reloadProducerState(contents, end)
+  contents.knowsProducers = contents.dropped.all.length === 0
   // A log that ends in a hole says so by the name of its last segment, or a restart would move the end back.
   if (nextOffset < end) await contents.rollPastGap(end)
   epochs.truncateFromEnd(end)
@@ -47,18 +48,27 @@ export async function removeSegmentsAbove(contents: LogContents, offset: number)
   await contents.syncNames()
 }
 
-/** Drops everything; the log is then empty and begins at `offset`. The largest producer id stays known. */
-export async function startFullyAt(contents: LogContents, offset: number): Promise<void> {
-  const { segments, snapshots, producers, epochs } = contents
+/**
+ * Drops everything; the log then ends at `offset`, and by default begins there. The largest producer id stays known.
+ */
+export async function startFullyAt(contents: LogContents, offset: number, logStartOffset = offset): Promise<void> {
+  const { segments, snapshots, producers, epochs, dropped } = contents
+  const isTail = logStartOffset < offset
+  // Until the end, nothing is readable of a log that has or gets a dropped range.
+  const hidden = isTail || contents.isPartial ? Math.max(offset, contents.logEndOffset) : 0
   contents.rewrites++
+  contents.knowsProducers = !isTail
+  await dropped.remove()
+  dropped.reset(hidden)
   await snapshots.removeWhere(() => true)
   producers.clear()
   await insertEmptySegment(contents, offset)
   await contents.removeSegments(segments.all.filter(segment => segment.baseOffset !== offset).reverse())
   epochs.clear()
   await epochs.save()
-  contents.logStartOffset = offset
+  contents.logStartOffset = logStartOffset
   contents.logEndOffset = offset
+  dropped.reset(isTail ? offset : 0)
   contents.compactedTo = 0
   await contents.syncNames()
   contents.rewrites++
@@ -84,6 +94,7 @@ export function raiseLogStart(contents: LogContents, offset: number): void {
   contents.logStartOffset = offset
   contents.producers.logStartRaised(offset)
   contents.epochs.truncateFromStart(offset)
+  contents.dropped.forgetBelow(offset)
 }
 
 /** The segments that hold nothing at or above `offset`; never the last one. */

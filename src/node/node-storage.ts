@@ -14,6 +14,7 @@ import type { NodeFileSystem } from '../log/node-file-system.ts'
 import { CLUSTER_METADATA_TOPIC } from '../metadata/topic-names.ts'
 import type { ReplicaPeers } from '../replica/replica-peers.ts'
 import { ReplicaSet } from '../replica/replica-set.ts'
+import { SEGMENT_SHARE } from '../replica/tail/local-limit.ts'
 import { lockDirectory } from './directory-lock.ts'
 import type { NodeSettings } from './settings.ts'
 import type { Startup } from './startup.ts'
@@ -50,10 +51,12 @@ export async function openStore(
   closed: (outcome: { readonly clean: boolean }) => void = () => {},
 ): Promise<LogStore> {
   const clusterId = (await knownClusterId({ settings, fs })) ?? randomUuid()
+  const { localBytesMax } = settings
   const store = await LogStore.open({
     directory: settings.dataDirectory,
     identity: { clusterId, nodeId: settings.nodeId },
     foreignTopics: [CLUSTER_METADATA_TOPIC],
+    tails: localBytesMax === undefined ? undefined : { segmentBytesMax: Math.ceil(localBytesMax * SEGMENT_SHARE) },
     clock,
     logger,
     fs,

@@ -75,6 +75,14 @@ export const ownProperties = {
       'In standalone mode, writes the backlog of a mirror that has no consumer with O_DIRECT, ' +
       'which saves CPU time. Each write then waits for the disk, so disable it if the disk has high latency.',
   }),
+  'lockstep.log.local.max.bytes': intRow({
+    min: 1024,
+    long: true,
+    mutable: false,
+    doc:
+      'In joined mode, the disk space for mirror logs. The node keeps their tails, and reads older records from the ' +
+      'Kafka brokers. If not set, it keeps a full copy.',
+  }),
   'lockstep.export.directory': stringRow({
     mutable: false,
     doc:

@@ -44,6 +44,8 @@ export interface NodeSettings {
   readonly fetchInFlightBytesMax: number
   readonly responseBytesMax: number
   readonly directIo: boolean
+  /** Undefined if the node keeps its logs in full. */
+  readonly localBytesMax: number | undefined
   readonly logLevel: OwnPropertyValue<'lockstep.log.level'>
   readonly firstUsers: readonly FirstUser[]
   readonly tlsReloadMs: number
@@ -119,6 +121,7 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
     rest: { ...rest, hideDeletedMirrors: own('rest.hide.deleted.mirrors') },
     fetchInFlightBytesMax: own('lockstep.fetch.max.in.flight.bytes') ?? 0,
     directIo: own('lockstep.log.direct.io.enable') ?? true,
+    localBytesMax: own('lockstep.log.local.max.bytes'),
     responseBytesMax: own('lockstep.answers.max.bytes') ?? 0,
     logLevel: own('lockstep.log.level') ?? 'info',
     firstUsers: own('lockstep.bootstrap.scram.users') ?? [],
@@ -144,6 +147,10 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
     warnings,
   }
   if (joined) requireFollowersListener(settings.listeners, joined, problems)
+  else if (settings.localBytesMax !== undefined && properties.get('process.roles')?.trim() !== 'broker')
+    problems.push(
+      'lockstep.log.local.max.bytes needs Kafka brokers that keep the older records: remove it, or join a cluster',
+    )
   const endpoints = [...(client ? [] : settings.listeners.listen), rest.endpoint]
   problems.push(...endpoints.flatMap(endpoint => securityProblems(endpoint, properties)))
   auditSecurity(client ? withoutClientMode(properties) : properties, endpoints, { problems, warnings })

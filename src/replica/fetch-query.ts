@@ -64,6 +64,8 @@ export interface ReadSnapshot {
   readonly appendedBytes: number
   /** End of what the fetch may see. */
   readonly bound: number
+  /** Set while a follower's records are being read from a Kafka broker. */
+  readonly isReadReady?: () => boolean
 }
 
 /**

@@ -34,6 +34,7 @@ export function awaitNews(
       let counted = 0
       const check = () => {
         if (needsResponse(snapshot, query)) return finish('respond')
+        if (snapshot.isReadReady) return snapshot.isReadReady() ? finish('bytes') : undefined
         const bytes = newBytes(snapshot, query)
         missingBytes -= bytes - counted
         counted = bytes

@@ -46,7 +46,7 @@ export async function findOffset(partition: Replica, request: OffsetQuery): Prom
   const epochError = partition.leaderEpochError(request.currentLeaderEpoch)
   if (epochError !== ErrorCode.NONE)
     throw new PartitionUnavailable(epochError, `${partition.name} is at leader epoch ${partition.leaderEpoch}`)
-  const { log } = partition
+  const { log, whole } = partition
   const end = visibleEnd(partition, request)
   const isEndKnown = request.visibility === 'log_end' || !(partition instanceof Partition) || partition.knowsEnd
   const visible = (found: FoundOffset | undefined): FoundOffset => {
@@ -66,9 +66,9 @@ export async function findOffset(partition: Replica, request: OffsetQuery): Prom
     case offsetSpec.earliestPendingUpload:
       return NOTHING
     case offsetSpec.maxTimestamp:
-      return visible(await log.maxTimestamp())
+      return visible(await whole.maxTimestamp())
     default:
-      return visible(await log.offsetForTimestamp(request.timestamp))
+      return visible(await whole.offsetForTimestamp(request.timestamp))
   }
 }
 

@@ -6,6 +6,7 @@ import type { Logger } from '../core/logger.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 import type { RetentionGate } from './retention-gate.ts'
+import { retainedFrom } from './tail/tail-retention.ts'
 
 export interface LogRetentionOptions {
   readonly replicas: {
@@ -77,7 +78,9 @@ export class LogRetention {
       if (this.#closed) return
       if (!this.#isBounded(partition)) continue
       try {
-        await partition.writes.run(() => this.#apply(partition, nowMs))
+        const limits = this.#options.gate.limitsOf(partition.topicId) ?? partition.settings
+        const start = partition.log.tail.isPartial ? await retainedFrom(partition, limits, nowMs) : undefined
+        await partition.writes.run(() => this.#apply(partition, { nowMs, start }))
       } catch (error) {
         if (!partition.unavailable && isStorageFailure(error)) this.#options.replicas.storageFailed(partition, error)
       }
@@ -89,12 +92,19 @@ export class LogRetention {
     return settings.deletes && (retentionMs >= 0 || retentionBytes >= 0)
   }
 
-  /** Runs in the partition's write queue, so that the gate's result still holds when segments are deleted. */
-  async #apply(partition: Partition, nowMs: number | undefined): Promise<void> {
+  /**
+   * Runs in the partition's write queue, so that the gate's result still holds when segments are deleted. A log whose
+   * segments are not all here needs its new `start`.
+   */
+  async #apply(
+    partition: Partition,
+    { nowMs, start }: { nowMs: number | undefined; start: number | undefined },
+  ): Promise<void> {
     const { topicId, topic, name, log, highWatermark } = partition
     if (partition.unavailable || !this.#options.gate.mayDelete(topicId, topic)) return
     const before = log.logStartOffset
-    await log.applyRetention(highWatermark, { nowMs, limits: this.#options.gate.limitsOf(topicId) })
+    if (log.tail.isPartial) await log.raiseLogStartOffset(Math.min(start ?? 0, highWatermark))
+    else await log.applyRetention(highWatermark, { nowMs, limits: this.#options.gate.limitsOf(topicId) })
     const { logStartOffset } = log
     if (logStartOffset === before) return
     partition.logStartMoved()

@@ -6,6 +6,7 @@ import type { Clock } from '../core/clock.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
+import { batchesIn } from '../protocol/batches/batch-iteration.ts'
 import { buildEndMarker } from '../protocol/batches/control-batch.ts'
 import { isForwardedBy, localProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker, hasProducerState } from '../protocol/batches/reset-marker.ts'
@@ -24,6 +25,8 @@ export interface MirrorState {
   readonly isEmpty: boolean
   /** Compaction may have removed records below this offset. Absent if nothing was compacted. */
   readonly cleanedOffset?: number
+  /** Describes the records that no replica has any more. */
+  readonly loss?: string
   /** Present while the high watermark cannot advance. The whole ISR has the log up to `replicatedEnd`. */
   readonly underMinIsr?: { readonly inSync: number; readonly required: number; readonly replicatedEnd: number }
 }
@@ -52,9 +55,13 @@ export class MirrorWriter {
   state(): MirrorState {
     const { log, highWatermark, lastStableOffset, leaderEpoch } = this.#partition
     const { logStartOffset, logEndOffset, sizeBytes } = log
-    const { cleanedOffset } = log.cleaning
-    const isEmpty = sizeBytes === 0
+    const { isPartial, startOffset } = log.tail
+    // The brokers compact what this node has dropped.
+    const cleanedOffset = isPartial && this.#partition.settings.compacts ? startOffset : log.cleaning.cleanedOffset
+    const isEmpty = sizeBytes === 0 && !isPartial
     const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
+    const loss = isPartial ? this.#partition.loss : undefined
+    if (loss !== undefined) Object.assign(state, { loss })
     const { isr, effectiveMinIsr: required } = this.#partition
     if (isr.length >= required) return state
     const { followerEnds, assignment } = this.#partition
@@ -70,6 +77,11 @@ export class MirrorWriter {
     batches: Buffer,
     expected: { readonly endOffset: number; readonly leaderEpoch: number },
   ): Promise<MirrorState> {
+    const append = () => this.#append(batches, expected)
+    return this.#partition.tails?.limit.whenRoom(this.#partition, batches.length, append) ?? append()
+  }
+
+  #append(batches: Buffer, expected: Parameters<MirrorWriter['append']>[1]): Promise<MirrorState> {
     return this.#write(async () => {
       this.#expectEpoch(expected.leaderEpoch)
       await this.#partition.log.appendMirror(batches, {
@@ -110,19 +122,31 @@ export class MirrorWriter {
    * Truncates the log to `offset`, or to the start of the batch that contains it. Rejects with LogError 'conflict' if
    * followers could not detect the truncation. The caller must then start a new leader epoch.
    */
-  truncateTo(offset: number): Promise<MirrorState> {
-    return this.#write(async () => {
+  async truncateTo(wanted: number): Promise<MirrorState> {
+    const { log, whole, highWatermark } = this.#partition
+    // The log cannot find the start of a batch that it has dropped, or may drop before the truncation runs.
+    const mayBeDropped = this.#partition.tails && wanted > log.logStartOffset && wanted < highWatermark
+    const found =
+      mayBeDropped && (await whole.read({ offset: wanted, maxBytes: 1, maxOffset: Infinity, minOneBatch: true }))
+    const [batch] = found && found.kind === 'batches' ? batchesIn(found.records) : []
+    const offset = Math.min(wanted, Math.max(batch?.baseOffset ?? wanted, log.logStartOffset))
+    return await this.#write(async () => {
       if (this.#partition.truncationNeedsNewEpoch(offset))
         throw new LogError(
           'conflict',
           `${this.#partition.name} can be truncated to ${offset} only in a new leader epoch`,
         )
-      const { log, leaderEpoch } = this.#partition
+      const { leaderEpoch } = this.#partition
       await log.truncateAsLeader(offset, leaderEpoch)
       // The truncation may have removed the start of the current epoch. Followers need it to find the divergence point.
       if ((log.latestEpoch ?? -1) < leaderEpoch) await log.assignEpochStart(leaderEpoch, log.logEndOffset)
       this.#partition.truncated()
     })
+  }
+
+  /** Call it before the producers are read or a batch is appended. Rejects with PartitionUnavailable. */
+  async completeProducers(): Promise<void> {
+    await this.#partition.tails?.completeProducers(this.#partition)
   }
 
   openTransactions(): readonly OpenTransaction[] {
@@ -136,6 +160,7 @@ export class MirrorWriter {
    */
   async abortOpenTransactions(forwardingKey?: string): Promise<readonly OpenTransaction[]> {
     const aborted: OpenTransaction[] = []
+    await this.completeProducers()
     await this.#write(async () => {
       for (const transaction of this.#partition.log.openTransactions()) {
         await this.#appendAbort(transaction)
@@ -178,15 +203,15 @@ export class MirrorWriter {
    * producers of this cluster. The last batch of such an id is followed by the reset marker of its forwarded id.
    */
   async #adoptedProducers(): Promise<Set<bigint>> {
-    const { log, topicId } = this.#partition
+    const { log, whole, topicId } = this.#partition
     const forwarded = [...log.producers()].filter(({ producerId }) => isForwardedBy(topicId, producerId))
     const own = new Set<bigint>()
     for (const entry of forwarded) {
       const localId = localProducerId(entry.producerId)
       const last = log.producer(localId)?.lastBatch
-      if (hasProducerState(entry) || !last) continue
+      if (hasProducerState(entry) || !last || last.lastOffset < 0) continue
       const offset = last.lastOffset + 1
-      const read = await log.read({ offset, maxBytes: 1, maxOffset: log.logEndOffset, minOneBatch: true })
+      const read = await whole.read({ offset, maxBytes: 1, maxOffset: log.logEndOffset, minOneBatch: true })
       const next = read.kind === 'batches' && read.records.length > 0 ? readBatchHeader(read.records, 0) : undefined
       if (next?.baseOffset === offset && next.producerId === entry.producerId && !hasProducerState(next))
         own.add(localId).add(entry.producerId)
@@ -200,7 +225,11 @@ export class MirrorWriter {
    */
   async #markerTimestamp(): Promise<bigint> {
     const now = BigInt(this.#context.clock.nowMs())
-    const last = (await this.#partition.log.lastBatch())?.maxTimestamp ?? now
+    const batch = await this.#partition.whole.lastBatch().catch(error => {
+      // A stop must not wait for a broker.
+      if (isStorageFailure(error)) throw error
+    })
+    const last = batch?.maxTimestamp ?? now
     return last < now ? last : now
   }
 

@@ -6,6 +6,7 @@ import { InSyncReplicas } from './leading/in-sync-replicas.ts'
 import type { IsrProposal } from './leading/isr-proposal.ts'
 import { type LeaderContext, withoutPeers } from './leading/leader-context.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
+import type { FollowerRead } from './tail/follower-read.ts'
 import { TransactionVerifications } from './transaction-verifications.ts'
 
 /** Longer than a follower needs to learn of a new leader and to reconnect. */
@@ -72,11 +73,33 @@ export class Partition extends Replica {
     return Math.min(this.settings.minInsyncReplicas, this.assignment.replicas.length)
   }
 
+  /** What this node has dropped and all Kafka replicas have lost. They cannot get past it. */
+  get lostRange(): { readonly from: number; readonly to: number } | undefined {
+    return this.tails?.lostRange(this)
+  }
+
+  /** Describes the lost range, with the remedy. */
+  get loss(): string | undefined {
+    const lost = this.lostRange
+    return (
+      lost &&
+      `no replica has offsets ${lost.from} to ${lost.to - 1} of ${this.name} any more. Delete the mirror and create it ` +
+        `again, or fail over to keep the records from offset ${lost.to} on`
+    )
+  }
+
+  /** Undefined unless the follower fetches what this node has dropped. */
+  followerRead(follower: number, offset: number): FollowerRead | undefined {
+    return this.tails?.followerRead(this, { follower, offset, onRead: () => this.changed() })
+  }
+
   /** Why the high watermark cannot advance until the operator acts, with the remedy. Undefined if it can. */
   get commitBlocker(): string | undefined {
     const { name, isr, effectiveMinIsr, highWatermark } = this
     const { logEndOffset } = this.log
     const missing = this.assignment.replicas.filter(id => !isr.includes(id))
+    const { loss } = this
+    if (loss !== undefined) return loss
     if (this.#lacksKafkaBroker) {
       const brokers = missing.filter(id => this.#context.isKafkaBroker(id))
       const advice = brokers.length > 0 ? this.#remedy(brokers) : 'Reassign the partition to a Kafka broker'
@@ -180,6 +203,7 @@ export class Partition extends Replica {
   /** Must be called after the log is truncated or restarted. Nothing else lowers the high watermark. */
   truncated(): void {
     this.clampHighWatermark()
+    this.tails?.forgetReads(this)
     this.#replicas.truncated(this.log.logEndOffset)
     this.#advanceHighWatermark()
     this.changed()

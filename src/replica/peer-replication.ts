@@ -3,17 +3,19 @@
  * watermark checkpoint.
  */
 
+import assert from 'node:assert/strict'
 import type { Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { FollowedPartition } from './following/followed-partition.ts'
 import { ReplicaFetchers } from './following/replica-fetchers.ts'
-import type { HostedReplicas } from './hosted-replicas.ts'
+import { type HostedReplicas, replicaKey } from './hosted-replicas.ts'
 import { Leadership } from './leading/leadership.ts'
 import { TruncationGuard, type TruncationGuardOptions } from './leading/truncation-guard.ts'
 import type { Replica } from './replica.ts'
 import { type ReplicaPeers, replicationSettings } from './replica-peers.ts'
 import type { ReplicaSetOptions } from './replica-set-options.ts'
+import { LogTails } from './tail/log-tails.ts'
 
 export interface PeerReplicationOptions
   extends Pick<ReplicaSetOptions, 'brokerId' | 'logs' | 'file' | 'clock' | 'logger'>,
@@ -21,7 +23,7 @@ export interface PeerReplicationOptions
   readonly peers: ReplicaPeers
   readonly image: () => MetadataImage | undefined
   readonly hosted: HostedReplicas
-  readonly storageFailed: (partition: FollowedPartition, error: unknown) => void
+  readonly storageFailed: (partition: Replica, error: unknown) => void
   readonly flushSoon: (partition: FollowedPartition) => void
 }
 
@@ -31,6 +33,7 @@ const CHECKPOINT_MS = 5000
 export class PeerReplication {
   readonly leadership: Leadership
   readonly guard: TruncationGuard
+  readonly tails: LogTails | undefined
   readonly #options: PeerReplicationOptions
   readonly #fetchers: ReplicaFetchers
   readonly #noted = new WeakMap<Replica, number>()
@@ -43,6 +46,20 @@ export class PeerReplication {
     const { lagTimeMaxMs, backoffMs, limits } = replicationSettings(file)
     this.leadership = new Leadership({ ...options, alterPartition, partitions: () => hosted.led, lagTimeMaxMs })
     this.guard = new TruncationGuard({ ...options, lagTimeMaxMs })
+    this.tails =
+      peers.tails &&
+      new LogTails({
+        ...options,
+        ...peers.tails,
+        led: () => hosted.led,
+        image: () => options.image() ?? assert.fail('replicas exist only after the first image'),
+        resign: ({ topicId, index }, reason) =>
+          options.damaged(hosted.leader(replicaKey(topicId, index), true), reason),
+        storageFailed: ({ topicId, index }, error) => {
+          const replica = hosted.get(replicaKey(topicId, index))
+          if (replica) options.storageFailed(replica, error)
+        },
+      })
     const identity = () => ({ brokerId, brokerEpoch: brokerEpoch() })
     this.#fetchers = new ReplicaFetchers({ ...options, connections, identity, limits, backoffMs })
     this.#timer = repeat(options.clock, CHECKPOINT_MS, () => this.#checkpoint())
@@ -61,6 +78,7 @@ export class PeerReplication {
     this.#timer.cancel()
     this.leadership.close()
     await this.#fetchers.close()
+    await this.tails?.close()
   }
 
   #checkpoint(): void {

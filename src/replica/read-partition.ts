@@ -14,6 +14,7 @@ import { responseForFollower } from './leading/follower-response.ts'
 import { errorCodeOf } from './log-failure.ts'
 import { PartitionUnavailable } from './partition-unavailable.ts'
 import type { Replica } from './replica.ts'
+import type { FollowerRead } from './tail/follower-read.ts'
 
 /** The response for one partition. Offsets are -1 if an error leaves them unknown. */
 export interface FetchedPartition {
@@ -70,6 +71,8 @@ export function readPartition(
     }
     const snapshot = snapshotOf(partition, target, { query: limits.query, led })
     if (diverging) return { result: { ...responseOf(snapshot, limits.query), divergingEpoch: diverging }, snapshot }
+    const dropped = led?.followerRead(limits.query.replicaId, target.fetchOffset)
+    if (dropped) return readDropped(dropped, { snapshot, target }, { ...limits, segments: source.followerSegments })
     if (target.fetchOffset >= snapshot.bound) return { result: responseOf(snapshot, limits.query), snapshot }
     return read(snapshot, target, { ...limits, segments: source.followerSegments }).then(
       result => ({ result, snapshot }),
@@ -88,36 +91,56 @@ function failed(source: PartitionSource, partition: Replica | undefined, error: 
   return refused(errorCode)
 }
 
-async function read(
-  snapshot: ReadSnapshot,
-  target: FetchTarget,
-  limits: ReadLimits & { readonly segments: PartitionSource['followerSegments'] },
-): Promise<FetchedPartition> {
+type SegmentLimits = ReadLimits & { readonly segments: PartitionSource['followerSegments'] }
+
+/** For a follower below the tail. Throws PartitionUnavailable. */
+function readDropped(
+  dropped: FollowerRead,
+  { snapshot, target }: { readonly snapshot: ReadSnapshot; readonly target: FetchTarget },
+  limits: SegmentLimits,
+): PartitionRead {
+  const { fetchOffset: offset, lastFetchedEpoch: epoch } = target
+  const result = responseOf(snapshot, limits.query)
+  const maxBytes = Math.min(limits.bytesMax, segmentBytesOf(snapshot.partition, limits))
+  const step = dropped.next({ offset, maxBytes, minOneBatch: limits.atLeastOneBatch })
+  if (step.kind === 'pending') return { result, snapshot: { ...snapshot, isReadReady: step.isReady } }
+  if (step.kind === 'rewind')
+    return { result: { ...result, divergingEpoch: { epoch, endOffset: step.offset } }, snapshot }
+  return { result: { ...result, records: forFollower(step.records, snapshot, limits) }, snapshot }
+}
+
+async function read(snapshot: ReadSnapshot, target: FetchTarget, limits: SegmentLimits): Promise<FetchedPartition> {
   const { partition, bound } = snapshot
   const { fetchOffset } = target
   const response = responseOf(snapshot, limits.query)
   if (limits.bytesMax <= 0 && !limits.atLeastOneBatch) return response
   const withAborted = response.abortedTransactions !== null
-  const { query, segments } = limits
-  const segmentBytes = ofFollower(query)
-    ? (segments?.bytesMax(partition.topic, query.replicaId) ?? partition.settings.segmentBytes)
-    : Number.MAX_SAFE_INTEGER
-  const within = { ...limits, bytesMax: Math.min(limits.bytesMax, segmentBytes) }
+  const within = { ...limits, bytesMax: Math.min(limits.bytesMax, segmentBytesOf(partition, limits)) }
   const found = await readWithin(partition, within, { offset: fetchOffset, maxOffset: bound, withAborted })
   if (!found) return response
   // The log start may have moved since.
   if (found.kind === 'offset-out-of-range') throw outOfRange(partition, fetchOffset)
   const { records, aborted = [] } = found
   if (!ofFollower(limits.query)) return { ...response, records, abortedTransactions: withAborted ? aborted : null }
+  return { ...response, records: forFollower(records, snapshot, limits) }
+}
+
+const segmentBytesOf = (partition: Replica, { query, segments }: SegmentLimits): number =>
+  ofFollower(query)
+    ? (segments?.bytesMax(partition.topic, query.replicaId) ?? partition.settings.segmentBytes)
+    : Number.MAX_SAFE_INTEGER
+
+function forFollower(records: Buffer, { partition, fetchOffset }: ReadSnapshot, limits: SegmentLimits): Buffer {
+  const segmentBytes = segmentBytesOf(partition, limits)
   if (records.length > segmentBytes) {
-    segments?.onTooLarge(partition.topic, records.length, query.replicaId)
+    limits.segments?.onTooLarge(partition.topic, records.length, limits.query.replicaId)
     // The follower logs this error, and retries.
     throw new PartitionUnavailable(
       ErrorCode.RECORD_LIST_TOO_LARGE,
       `${partition.name}: a batch of ${records.length} bytes does not fit into segments of ${segmentBytes}`,
     )
   }
-  return { ...response, records: responseForFollower(partition, records, { fetchOffset }) }
+  return responseForFollower(partition, records, { fetchOffset })
 }
 
 /** undefined if there is no memory for what would be read. */
@@ -127,14 +150,15 @@ async function readWithin(
   range: { readonly offset: number; readonly maxOffset: number; readonly withAborted: boolean },
 ) {
   const maxBytes = Math.max(0, bytesMax)
-  const settle = await query.memory?.reserve(Math.min(maxBytes, partition.log.sizeBytes))
+  const { tail, sizeBytes } = partition.log
+  const settle = await query.memory?.reserve(range.offset < tail.startOffset ? maxBytes : Math.min(maxBytes, sizeBytes))
   if (query.memory && !settle) return undefined
   let readBytes = 0
   try {
     const memory = query.memory ? { allocate: query.memory.allocate } : {}
     // A follower that catches up reads old data, and would retry a corrupt batch forever.
     const verify = ofFollower(query) && range.offset < partition.highWatermark
-    const found = await partition.log.read({ ...range, ...memory, maxBytes, verify, minOneBatch: atLeastOneBatch })
+    const found = await partition.whole.read({ ...range, ...memory, maxBytes, verify, minOneBatch: atLeastOneBatch })
     if (found.kind === 'batches') readBytes = found.records.length
     return found
   } finally {

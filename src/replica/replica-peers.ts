@@ -5,6 +5,7 @@ import { effectiveBrokerConfig } from '../metadata/config-resolution.ts'
 import type { Controller } from '../metadata/controller-port.ts'
 import type { BrokerConnections } from './broker-connections.ts'
 import type { FollowLimits } from './following/follow-request.ts'
+import type { TailPeers } from './tail/tailed-replica.ts'
 
 export interface ReplicaPeers {
   readonly connections: Pick<BrokerConnections, 'open'>
@@ -14,6 +15,8 @@ export interface ReplicaPeers {
   /** Gives up every leadership and ISR membership of this node. Healthy replicas rejoin by fetching. */
   readonly resign: () => void
   readonly segments?: FollowerSegments
+  /** Absent if the node keeps its logs in full. */
+  readonly tails?: TailPeers | undefined
 }
 
 /** A Kafka follower that gets more than its `segment.bytes` at once stops replicating the partition. */

@@ -35,6 +35,7 @@ import type { Replica, ReplicaOptions } from './replica.ts'
 import type { FollowerSegments, ReplicaPeers } from './replica-peers.ts'
 import type { ReplicaSetOptions } from './replica-set-options.ts'
 import { SettingsOfTopics } from './settings-of-topics.ts'
+import type { LogTails } from './tail/log-tails.ts'
 
 /** Logs opened or deleted at the same time. */
 const PARALLEL_LOGS = 16
@@ -78,6 +79,11 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     })
     this.#peers = options.peers && this.#replication(options.peers)
     this.#expiry = repeat(options.clock, PRODUCER_EXPIRY_CHECK_MS, () => this.#expireProducers())
+  }
+
+  /** Undefined if the node keeps its logs in full. */
+  get tails(): LogTails | undefined {
+    return this.#peers?.tails
   }
 
   /** Every partition led here. */
@@ -256,7 +262,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     if (log.failure) throw log.failure
     const highWatermark = logs.savedHighWatermark(topic.name, index)
     const identity = { topic: topic.name, topicId: topic.id, index }
-    return { identity, log, brokerId, assignment, settings, highWatermark }
+    return { identity, log, brokerId, assignment, settings, highWatermark, tails: this.tails }
   }
 
   #goOffline(topic: TopicImage, index: number, error: unknown): PartitionUnavailable {

@@ -8,6 +8,8 @@ import type { TopicSettings } from '../metadata/topic-settings.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { OffsetWaiters, type WaitResult } from './offset-waiters.ts'
 import type { PartitionUnavailable } from './partition-unavailable.ts'
+import type { LogTails } from './tail/log-tails.ts'
+import type { LogReads } from './tail/whole-log.ts'
 
 export interface PartitionIdentity {
   readonly topic: string
@@ -23,6 +25,7 @@ export interface ReplicaOptions {
   readonly settings: TopicSettings
   /** The last checkpointed high watermark. */
   readonly highWatermark?: number | undefined
+  readonly tails?: LogTails | undefined
 }
 
 /** Called after anything that a fetch can see has changed: high watermark, log end, log start, epoch, availability. */
@@ -33,6 +36,10 @@ export abstract class Replica {
   readonly topicId: Uuid
   readonly index: number
   readonly log: PartitionLog
+  /** Reads the log, including what this node has dropped. */
+  readonly whole: LogReads
+  /** Undefined if the node keeps its logs in full. */
+  readonly tails: LogTails | undefined
   /** Serializes the partition's writes, so that a check and the append that relies on it are one step. */
   readonly writes = new SerialQueue()
   protected readonly brokerId: number
@@ -50,6 +57,8 @@ export abstract class Replica {
     this.topicId = options.identity.topicId
     this.index = options.identity.index
     this.log = options.log
+    this.tails = options.tails
+    this.whole = options.tails?.wholeLogOf(this) ?? options.log
     this.brokerId = options.brokerId
     this.#assignment = options.assignment
     this.#settings = options.settings
@@ -188,6 +197,7 @@ export abstract class Replica {
   }
 
   #withinLog(offset: number): number {
-    return Math.max(this.log.logStartOffset, Math.min(offset, this.log.logEndOffset))
+    // Only committed records are dropped.
+    return Math.max(this.log.tail.startOffset, Math.min(offset, this.log.logEndOffset))
   }
 }

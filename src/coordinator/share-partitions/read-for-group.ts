@@ -34,7 +34,7 @@ export async function readForGroup(
   try {
     const { allocate } = memory
     const range = { offset: fetchOffset, maxOffset, maxBytes, minOneBatch: true }
-    const found = await partition.log.read({ ...range, withAborted, allocate })
+    const found = await partition.whole.read({ ...range, withAborted, allocate })
     if (found.kind !== 'batches' || found.records.length === 0) return undefined
     readBytes = found.records.length
     return { fetchOffset, records: found.records, range: sortBatches(found.records, fetchOffset, found.aborted ?? []) }

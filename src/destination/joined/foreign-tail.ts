@@ -31,13 +31,17 @@ export interface ForeignTail {
 const READ_BYTES = 1 << 20
 
 /** Returns undefined if the log ends with mirrored data. Stops reading at the first foreign record. */
-export async function foreignTail(log: TailedLog, ledEpochs: ReadonlySet<number>): Promise<ForeignTail | undefined> {
+export async function foreignTail(
+  log: TailedLog,
+  ledEpochs: ReadonlySet<number>,
+  reader: Pick<TailedLog, 'read'> = log,
+): Promise<ForeignTail | undefined> {
   const start = startOfTail(log, ledEpochs)
   if (start >= log.logEndOffset) return undefined
   let markers = 0
   let offset = start
   while (offset < log.logEndOffset) {
-    const read = await log.read({ offset, maxBytes: READ_BYTES, maxOffset: log.logEndOffset, minOneBatch: true })
+    const read = await reader.read({ offset, maxBytes: READ_BYTES, maxOffset: log.logEndOffset, minOneBatch: true })
     // The unread rest could hold records, which a truncation of the markers would remove with them.
     if (!('records' in read)) throw new Error(`the log changed while offset ${offset} was checked for foreign records`)
     if (read.records.length === 0) break

@@ -40,6 +40,7 @@ async function ledAgain(theirs: readonly Buffer[], leadership: ReclaimedLeadersh
       if (failure !== undefined) throw new Error(failure)
       reported.push(`cut: ${reason}`)
     },
+    onRecordsLost: async (_id, { reason }) => void reported.push(`lost: ${reason}`),
     bumpEpoch: async (_id, index) => void reported.push(`forked ${index}`),
   })
   return { bench, partition, reported, again: () => reclaim.reclaim(partition, mirror) }

@@ -29,6 +29,8 @@ export interface MirrorReclaimOptions {
     topicId: Uuid,
     of: { readonly partition: number; readonly reason: string },
   ) => Promise<void>
+  /** Records durably that no replica has some of a mirror's records any more. */
+  readonly onRecordsLost: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
   /** Resolves when this node leads the partition in a later epoch. */
   readonly bumpEpoch: (topicId: Uuid, partition: number) => Promise<void>
 }
@@ -37,14 +39,16 @@ export class MirrorReclaim {
   readonly #options: MirrorReclaimOptions
   /** The leader epoch in which each partition was last checked. One check suffices: no other broker appends in it. */
   readonly #reclaimed = new WeakMap<Partition, number>()
+  readonly #reportedLoss = new WeakSet<Partition>()
 
   constructor(options: MirrorReclaimOptions) {
     this.#options = options
   }
 
   /** Resolves when the log ends with mirrored data. Rejects on foreign records, or if the link state is not loaded. */
-  async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncateTo'>): Promise<void> {
+  async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncateTo' | 'raiseLogStart'>): Promise<void> {
     const { topicId, index, leaderEpoch } = partition
+    await this.#checkLoss(partition, mirror)
     if (this.#reclaimed.get(partition) === leaderEpoch) return
     if (await this.#foreignTail(partition)) {
       // This node may not have read the record of the last epoch in which the partition was mirrored.
@@ -56,12 +60,27 @@ export class MirrorReclaim {
     this.#reclaimed.set(partition, leaderEpoch)
   }
 
+  /** The brokers cannot get past lost records. A failover must finish, so it lets the log start behind them. */
+  async #checkLoss(partition: Partition, mirror: Pick<MirrorWriter, 'raiseLogStart'>): Promise<void> {
+    const { topicId, topic, index, lostRange } = partition
+    if (!lostRange) return
+    const { from, to } = lostRange
+    const leadership = this.#options.leadershipOf(topicId, { topic, partition: index })
+    const isStopping = leadership.kind === 'mirror' && leadership.isStopping === true
+    const loss = `no replica has offsets ${from} to ${to - 1} any more`
+    const reason = isStopping ? `${loss}, so the stopped topic starts at offset ${to}` : loss
+    if (isStopping || !this.#reportedLoss.has(partition))
+      await this.#options.onRecordsLost(topicId, { partition: index, reason })
+    this.#reportedLoss.add(partition)
+    if (isStopping) await mirror.raiseLogStart(to)
+  }
+
   /** A mirror that is stopping keeps foreign records. */
-  async #foreignTail({ topicId, topic, index, log }: Partition): Promise<ForeignTail | undefined> {
+  async #foreignTail({ topicId, topic, index, log, whole }: Partition): Promise<ForeignTail | undefined> {
     const leadership = this.#options.leadershipOf(topicId, { topic, partition: index })
     if (leadership.kind === 'unknown') throw new Error('the mirror state is not loaded yet')
     if (leadership.kind !== 'mirror') return undefined
-    const tail = await foreignTail(log, leadership.ledEpochs)
+    const tail = await foreignTail(log, leadership.ledEpochs, whole)
     return leadership.isStopping && tail?.firstRecord !== undefined ? undefined : tail
   }
 

@@ -16,8 +16,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly topicId: Uuid
   /** How long the source has not responded. */
   readonly silentMs: number | null
-  /** Set if `reason` is a gap audit or an ISR below min.insync.replicas. Older nodes omit it, like the following. */
-  readonly reasonKind?: 'audit' | 'fill' | 'min-isr' | undefined
+  /** Set if `reason` is a gap audit, a fill, a small ISR or a loss. Older nodes omit it, like the following. */
+  readonly reasonKind?: 'audit' | 'fill' | 'min-isr' | 'loss' | undefined
   /** The time since the source was last known to have no more than the cluster holds. */
   readonly unconfirmedMs?: number | undefined
   /** The age of the oldest mirrored record that no Kafka broker has. */

@@ -93,6 +93,14 @@ export class MirrorFences extends FenceKeeper {
     incidents.count('foreign_write')
   }
 
+  /** Records that the Kafka brokers have lost records which this node had dropped. */
+  async onRecordsLost(
+    topicId: Uuid,
+    { partition, reason }: { readonly partition: number; readonly reason: string },
+  ): Promise<void> {
+    await this.report(topicId, { kind: 'lost_replicas', reason: `partition ${partition}: ${reason}`, first: 'note' })
+  }
+
   /** Records that foreign transaction markers follow the mirrored records. The caller truncates them afterwards. */
   async onMarkersTruncated(
     topicId: Uuid,

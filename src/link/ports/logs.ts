@@ -15,6 +15,8 @@ export interface MirrorLogState {
   readonly fillingTo?: number
   /** Compaction may have removed records below this offset. Absent if nothing was compacted. */
   readonly cleanedOffset?: number
+  /** Describes the records that the node has dropped and the Kafka brokers have lost, with the remedy. */
+  readonly loss?: string
   /** The leader epoch of the last batch, as of the last `refresh`. Absent if there is none or it is unknown. */
   readonly lastEpoch?: number | undefined
   /**

@@ -136,6 +136,8 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
   }
   // A handover moves leaders and replicas on purpose.
   if (mirror.activity === 'changing') return
+  const { reasonKind, reason } = partition.report ?? {}
+  if (reasonKind === 'loss' && reason) return yield ['NO_BROKER_IN_SYNC', reason]
   if (replicas) yield* replicaFindings(replicas)
   if (mirror.activity !== 'following') return
   if (replicas?.leader?.kind === 'kafka') {

@@ -70,9 +70,12 @@ export class LogCleaning {
   }
 
   /** What could be cleaned now; undefined if nothing. Nothing at or above `stableOffset` is touched. */
-  dirt(stableOffset: number): Promise<Dirt | undefined> {
+  async dirt(stableOffset: number): Promise<Dirt | undefined> {
+    // The cleaner would remove the markers and tombstones of dropped records, which other replicas may still return.
+    if (this.#contents.isPartial) return undefined
     const checkpoint = this.#checkpoint.cleanedOffset()
-    return readSteadily(this.#contents, () => dirtOf(this.#contents, { checkpoint, stableOffset }))
+    const dirt = await readSteadily(this.#contents, () => dirtOf(this.#contents, { checkpoint, stableOffset }))
+    return this.#contents.isPartial ? undefined : dirt
   }
 
   /**

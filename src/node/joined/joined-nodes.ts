@@ -23,6 +23,8 @@ export function joinedHealth(of: {
   readonly engine: Pick<Engine, 'statusIsDue' | 'whyLoading' | 'faults'>
   /** Problems of the disk and the replicas. */
   readonly faults: () => string[]
+  /** Why mirrors wait for disk space. The node stays ready, because it must still serve a failover. */
+  readonly limitProblem?: () => string | undefined
   readonly rejoining: (image: MetadataImage) => string | undefined
 }): Health & { faults(): string[] } {
   const { nodeId, observer, membership, engine } = of
@@ -42,7 +44,7 @@ export function joinedHealth(of: {
     return [...engine.faults(), ...stateTopicFaults(observer.image)]
   }
   // A skew leaves the node ready. A controller with a wrong clock would otherwise take all nodes out of service.
-  const warnings = (): string[] => clockFaults(observer.clockSkewMs)
+  const warnings = (): string[] => [...clockFaults(observer.clockSkewMs), ...[of.limitProblem?.() ?? []].flat()]
   return {
     faults: () => [...faults(), ...warnings()],
     warnings,

@@ -83,6 +83,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
       catchUp: (...of) => fences().catchUp(...of),
       writtenByOthers: (...of) => fences().writtenByOthers(...of),
       onMarkersTruncated: (...of) => fences().onMarkersTruncated(...of),
+      onRecordsLost: (...of) => fences().onRecordsLost(...of),
       bumpEpoch: (topicId, partition) => epochBump.begin(topicId, partition),
     }),
     barrier,

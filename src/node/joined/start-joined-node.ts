@@ -60,6 +60,7 @@ import { membershipMetrics } from './membership-metrics.ts'
 import { checkNodeKey } from './node-key-check.ts'
 import { openMembership } from './open-membership.ts'
 import { openPlacement, type Placement } from './open-placement.ts'
+import { openTailPeers, tailMetrics } from './open-tails.ts'
 import { rejoinProgress } from './rejoin-progress.ts'
 
 const clock = systemClock
@@ -152,7 +153,8 @@ async function openReplicas({ settings, environment, startup }: Start, cluster: 
   const client = new BrokerClient(connections)
   const segments = new BrokerSegments({ controller, client, brokerFile, clock, logger })
   const alterPartition = controller.alterPartition.bind(controller)
-  const peers = { connections, alterPartition, brokerEpoch, resign, segments }
+  const tails = await openTailPeers(settings, { image: () => controller.image, clock }, startup)
+  const peers = { connections, alterPartition, brokerEpoch, resign, segments, tails }
   const replicas = makeReplicas({ settings, store, disk, peers, clock, logger }, startup)
   await inCallingThread(fs, async () => {
     await setAsideStrayLogs(store, controller.image, { hostedBy: nodeId, logger })
@@ -282,7 +284,9 @@ async function serveRest(
   const faults = () => storageProblems(of)
   const rejoining = rejoinProgress(nodeId, replicas, clock)
   const heartbeatIntervalMs = numberOf(settings, 'broker.heartbeat.interval.ms')
-  const health = joinedHealth({ nodeId, observer, membership, heartbeatIntervalMs, engine, faults, rejoining })
+  const limitProblem = () => replicas.tails?.limit.problem
+  const ofReplicas = { faults, rejoining, limitProblem }
+  const health = joinedHealth({ nodeId, observer, membership, heartbeatIntervalMs, engine, ...ofReplicas })
   const { groups } = coordinators
   const plain = restPorts({
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
@@ -306,6 +310,7 @@ async function serveRest(
     ...ofBroker,
     ofMembership,
     storageMetrics(of),
+    tailMetrics(replicas, settings),
   ]
   const { forwarding, nodeCalls, tunnels } = of
   const application = { ...plain, engine, metrics, forwarding, nodeCalls, tunnels }

@@ -9,13 +9,16 @@ import { randomUuid } from '../../core/uuid.ts'
 import { MemoryFileSystem } from '../../log/fakes/memory-file-system.ts'
 import { LogStore } from '../../log/log-store.ts'
 import type { ApiError, IsrChange } from '../../metadata/controller-port.ts'
+import { LOCKSTEP_LISTENER, lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataDelta, wholeImageDelta } from '../../metadata/metadata-delta.ts'
 import { emptyImage, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { Replica } from '../replica.ts'
 import { ReplicaSet } from '../replica-set.ts'
+import { SEGMENT_SHARE } from '../tail/local-limit.ts'
 import { assignmentOf } from './open-partition.ts'
+import { servedBrokers } from './served-brokers.ts'
 import { respondToFollower } from './served-follower.ts'
 
 export const TOPIC = 'orders'
@@ -25,13 +28,26 @@ const LAG_MS = '2000'
 
 interface Member {
   readonly id: number
-  readonly fs: MemoryFileSystem
+  fs: MemoryFileSystem
   epoch: number
   fenced: boolean
   running: { readonly replicas: ReplicaSet; readonly logs: LogStore } | undefined
 }
 
+interface ReplicaClusterOptions {
+  readonly clock: ManualClock
+  readonly random: Random
+  readonly brokers: readonly number[]
+  /** Makes the brokers with ids above 1000 Lockstep nodes that keep this much. */
+  readonly localBytesMax?: number
+  /** The properties of every broker. */
+  readonly file?: Readonly<Record<string, string>>
+}
+
 export class ReplicaCluster {
+  /** Brokers that replicate, but do not respond to a node's requests for dropped records. */
+  readonly unreachable = new Set<number>()
+  readonly #options: ReplicaClusterOptions
   readonly #clock: ManualClock
   readonly #random: Random
   readonly #clusterId = randomUuid()
@@ -40,7 +56,8 @@ export class ReplicaCluster {
   #offset = 0
   #publishing: Promise<void> = Promise.resolve()
 
-  constructor(options: { readonly clock: ManualClock; readonly random: Random; readonly brokers: readonly number[] }) {
+  constructor(options: ReplicaClusterOptions) {
+    this.#options = options
     this.#clock = options.clock
     this.#random = options.random
     const [leader = -1] = options.brokers
@@ -79,7 +96,10 @@ export class ReplicaCluster {
   async start(id: number): Promise<void> {
     const member = this.#member(id)
     const clock = this.#clock
+    const bytesMax = id > 1000 ? this.#options.localBytesMax : undefined
+    const client = servedBrokers(broker => (this.unreachable.has(broker) ? undefined : this.replica(broker)))
     const logs = await LogStore.open({
+      tails: bytesMax === undefined ? undefined : { segmentBytesMax: bytesMax * SEGMENT_SHARE },
       directory: '/data',
       identity: { clusterId: this.#clusterId, nodeId: id },
       fs: member.fs,
@@ -90,12 +110,13 @@ export class ReplicaCluster {
     const replicas = new ReplicaSet({
       brokerId: id,
       logs,
-      file: new Map([['replica.lag.time.max.ms', LAG_MS]]),
+      file: new Map([['replica.lag.time.max.ms', LAG_MS], ...Object.entries(this.#options.file ?? {})]),
       peers: {
         connections: { open: leader => this.#connect(id, leader) as never },
         alterPartition: changes => this.#alterPartition(id, changes),
         brokerEpoch: () => member.epoch,
         resign: () => void this.#resign(id),
+        tails: bytesMax === undefined ? undefined : { bytesMax, client, kindOf: () => 'mirror' },
       },
       clock,
       logger: silentLogger,
@@ -120,6 +141,17 @@ export class ReplicaCluster {
   /** The file system of a broker, with its logs under `/data`. */
   disk(id: number): MemoryFileSystem {
     return this.#member(id).fs
+  }
+
+  /** For a broker that is down. */
+  replaceDisk(id: number): void {
+    this.#member(id).fs = new MemoryFileSystem()
+  }
+
+  /** Begins a new leader epoch, also for the same leader. */
+  async elect(id: number): Promise<void> {
+    this.#elect(id)
+    await this.publish()
   }
 
   /** As ElectLeaders PREFERRED. */
@@ -154,10 +186,11 @@ export class ReplicaCluster {
 
   #fence(id: number): void {
     this.#member(id).fenced = true
-    const { isr, leader } = this.#partition
+    const { isr, leader, replicas } = this.#partition
     const left = isr.filter(one => one !== id)
     if (left.length > 0 && isr.includes(id)) this.#change({ isr: left })
-    if (leader === id) this.#elect(this.#partition.isr.find(one => !this.#member(one).fenced) ?? -1)
+    if (leader === id)
+      this.#elect(replicas.find(one => this.#partition.isr.includes(one) && !this.#member(one).fenced) ?? -1)
   }
 
   #unfence(id: number): void {
@@ -185,7 +218,7 @@ export class ReplicaCluster {
           epoch,
           fenced,
           incarnationId: TOPIC_ID,
-          listeners: new Map(),
+          listeners: new Map(id > 1000 ? [[LOCKSTEP_LISTENER, lockstepEndpoint('http://node')]] : []),
           features: new Map(),
           rack: null,
           inControlledShutdown: false,

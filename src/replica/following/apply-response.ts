@@ -11,6 +11,8 @@ import type { PartitionResponse, RequestedPartition } from './follow-request.ts'
 export interface LeaderRequests {
   /** Lists an offset of the leader's log. `latest` is the log end offset, not the high watermark. */
   offset(requested: RequestedPartition, which: 'earliest' | 'latest'): Promise<number>
+  /** Suspends the fetches of the partition until this work has ended. It must not delay the other partitions. */
+  suspend(work: Promise<void>): void
 }
 
 /** Kafka's undefined epoch and offset. */
@@ -39,25 +41,36 @@ export async function applyResponse(
     return 0
   }
   const records = response.records ?? EMPTY
-  const bytes = verifiedBytes(records)
-  if (bytes > 0) await partition.append(records.subarray(0, bytes), from)
   const highWatermark = offsetFromWire(response.highWatermark)
-  await partition.heard({ highWatermark, logStartOffset: offsetFromWire(response.logStartOffset) }, from)
-  return bytes
+  const leader = { highWatermark, logStartOffset: offsetFromWire(response.logStartOffset) }
+  const { bytes, nextOffset } = verified(records)
+  const backlogBytes = bytes > 0 ? (bytes * (highWatermark - nextOffset)) / (nextOffset - from.fetchOffset) : undefined
+  if (partition.shouldSkip(leader, backlogBytes)) {
+    requests.suspend(partition.skipToTail(leader, from))
+    return 0
+  }
+  // A node that is full still needs the high watermark, which lets it drop segments.
+  const hasRoom = bytes === 0 || (partition.tails?.limit.mayFollow(partition) ?? true)
+  if (bytes > 0 && hasRoom) await partition.append(records.subarray(0, bytes), from)
+  await partition.heard(leader, from)
+  if (!hasRoom) requests.suspend(partition.tails?.limit.afterSweep() ?? Promise.resolve())
+  return hasRoom ? bytes : 0
 }
 
 const EMPTY = Buffer.alloc(0)
 
-/** The length of the whole batches. A partial batch at the end is left for the next fetch. Throws BatchError. */
-function verifiedBytes(records: Buffer): number {
+/** The length and the end of the whole batches. A partial batch at the end is left for the next fetch. Throws BatchError. */
+function verified(records: Buffer): { readonly bytes: number; readonly nextOffset: number } {
   const cursor = new BatchCursor()
   let at = 0
+  let nextOffset = -1
   for (;;) {
     const state = cursor.moveTo(records, at)
-    if (state === 'short' || state === 'partial') return at
+    if (state === 'short' || state === 'partial') return { bytes: at, nextOffset }
     if (state === 'invalid') verifyBatch(records, readBatchHeader(records, at))
     verifyBatchAt(cursor)
     at += cursor.sizeBytes
+    nextOffset = cursor.lastOffset + 1
   }
 }
 

@@ -1,6 +1,8 @@
 /** A partition that this node follows, with the changes that its fetcher makes to the log. */
 import assert from 'node:assert/strict'
+import { messageOf } from '../../core/errors.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
+import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { Replica } from '../replica.ts'
@@ -19,12 +21,17 @@ export interface LeaderLog {
   readonly logStartOffset: number
 }
 
+/** Fetching less takes no longer than skipping it. */
+const SKIPPED_BYTES_MIN = 1024 * 1024
+
 /**
  * Every change runs in the write queue, and rejects with PartitionUnavailable if the leader epoch has changed since its
  * fetch. A late response of a deposed leader could otherwise append to or truncate the log.
  */
 export class FollowedPartition extends Replica {
   #problem: string | undefined
+  /** The leader epoch of the last attempt to skip. Under load, a follower that kept skipping would never catch up. */
+  #skippedEpoch = -1
 
   /** -1 if the partition has no leader. */
   get leader(): number {
@@ -61,7 +68,8 @@ export class FollowedPartition extends Replica {
   async append(batches: Buffer, from: FollowPosition): Promise<void> {
     await this.#change(from, async () => {
       const { fetchOffset: expectedEndOffset, leaderEpoch } = from
-      await this.log.appendAsFollower(batches, { expectedEndOffset, leaderEpoch })
+      const append = () => this.log.appendAsFollower(batches, { expectedEndOffset, leaderEpoch })
+      await (this.tails?.limit.counting(batches.length, append) ?? append())
       this.countAppended(batches.length)
     })
   }
@@ -90,6 +98,32 @@ export class FollowedPartition extends Replica {
   async startAt(offset: number, from: FollowPosition): Promise<void> {
     await this.#change(from, async () => {
       await this.log.truncateFullyAndStartAt(offset)
+      this.clampHighWatermark()
+    })
+  }
+
+  /**
+   * True if the log should continue at the leader's high watermark. `backlogBytes` estimates what it would fetch
+   * otherwise, and is undefined if the response had no records.
+   */
+  shouldSkip({ highWatermark }: LeaderLog, backlogBytes: number | undefined): boolean {
+    const { log, assignment, leaderEpoch } = this
+    if (!this.tails || highWatermark <= log.logEndOffset || this.#skippedEpoch === leaderEpoch) return false
+    const isFarBehind = backlogBytes === undefined ? log.sizeBytes === 0 : backlogBytes > SKIPPED_BYTES_MIN
+    return isFarBehind && !assignment.isr.includes(this.brokerId) && this.tails.limit.mayDrop(this)
+  }
+
+  /** Leaves everything below the leader's high watermark to the Kafka brokers. */
+  async skipToTail(leader: LeaderLog, from: FollowPosition): Promise<void> {
+    const start = await this.tails?.findTailStart(this, leader).catch(error => {
+      // After a refusal, the follower fetches everything. It drops that as it goes.
+      if (!(error instanceof ConnectionError)) this.#skippedEpoch = from.leaderEpoch
+      throw new PartitionUnavailable(ErrorCode.UNKNOWN_SERVER_ERROR, `cannot start at the tail: ${messageOf(error)}`)
+    })
+    this.#skippedEpoch = from.leaderEpoch
+    await this.#change(from, async () => {
+      if (!start || !this.tails?.limit.mayDrop(this)) return
+      await this.log.tail.startAt(start)
       this.clampHighWatermark()
     })
   }

@@ -34,6 +34,7 @@ export interface FetcherOptions {
   readonly logger: Logger
 }
 
+const SUSPENDED_WAIT_MS = 20
 const RECONNECT_MS = 100
 const RECONNECT_MS_MAX = 2000
 /** Logs written at the same time. */
@@ -48,6 +49,7 @@ export class LeaderFetcher {
   readonly #closing = new AbortController()
   readonly #backoff = new Backoff({ initialMs: RECONNECT_MS, maxMs: RECONNECT_MS_MAX, random: systemRandom })
   #connection: LeaderConnection | undefined
+  #suspended = 0
   #wake: (() => void) | undefined
   readonly #running: Promise<void>
 
@@ -108,7 +110,10 @@ export class LeaderFetcher {
     const { signal } = this.#closing
     const { limits, identity } = this.#options
     const requested = due.map(partition => ({ partition, from: partition.position }))
-    const { responses, release } = await fetchFrom(connection, requested, { identity: identity(), limits, signal })
+    // A suspended partition may hold up its leader's high watermark as soon as it resumes.
+    const waitMs = this.#suspended > 0 ? Math.min(limits.waitMs, SUSPENDED_WAIT_MS) : limits.waitMs
+    const by = { identity: identity(), limits: { ...limits, waitMs }, signal }
+    const { responses, release } = await fetchFrom(connection, requested, by)
     try {
       await forEachBounded(requested, PARALLEL_APPENDS, async one => {
         const response = responses.get(one.partition)
@@ -122,12 +127,12 @@ export class LeaderFetcher {
 
   /** Rejects only if the connection has failed. */
   async #take(connection: LeaderConnection, requested: RequestedPartition, response: PartitionResponse): Promise<void> {
-    const { partition, from } = requested
-    const { signal } = this.#closing
+    const { partition } = requested
     const { brokerId } = this.#options.identity()
     try {
       const bytes = await applyResponse(requested, response, {
         offset: (one, which) => leaderOffset(connection, one, { which, brokerId }),
+        suspend: work => this.#suspend(requested, work),
       })
       if (partition.noteProblem(undefined))
         this.#logger.info('replication of a partition has resumed', { partition: partition.name })
@@ -137,11 +142,27 @@ export class LeaderFetcher {
       if (this.#partitions.delete(partition)) this.#partitions.set(partition, 0)
     } catch (error) {
       if (error instanceof ConnectionError) throw error
-      // The partition was moved or deleted during the fetch, so the error is obsolete.
-      if (partition.unavailable || partition.leaderEpoch !== from.leaderEpoch || signal.aborted) return
-      if (!(error instanceof BatchError) && isStorageFailure(error)) this.#options.storageFailed(partition, error)
-      this.#delay(partition, messageOf(error))
+      this.#failed(requested, error)
     }
+  }
+
+  #failed({ partition, from }: RequestedPartition, error: unknown): void {
+    // The partition was moved or deleted during the fetch, so the error is obsolete.
+    if (partition.unavailable || partition.leaderEpoch !== from.leaderEpoch || this.#closing.signal.aborted) return
+    if (!(error instanceof BatchError) && isStorageFailure(error)) this.#options.storageFailed(partition, error)
+    this.#delay(partition, messageOf(error))
+  }
+
+  #suspend(requested: RequestedPartition, work: Promise<void>): void {
+    const { partition } = requested
+    if (this.#partitions.has(partition)) this.#partitions.set(partition, Number.POSITIVE_INFINITY)
+    this.#suspended++
+    const resume = (): void => {
+      this.#suspended--
+      if (this.#partitions.get(partition) === Number.POSITIVE_INFINITY) this.#partitions.set(partition, 0)
+      this.#wake?.()
+    }
+    work.catch(error => this.#failed(requested, error)).finally(resume)
   }
 
   #due(): FollowedPartition[] {

@@ -17,6 +17,8 @@ export interface SentOffsets {
 export class FollowerState {
   /** Log end of the follower; -1 = it has not fetched yet. */
   endOffset = -1
+  /** The leader has truncated to this offset since the last fetch, so the follower's records above it are others. */
+  truncatedTo = Number.POSITIVE_INFINITY
   brokerEpoch = -1
   /** The time of its last fetch, or of the start of the leader epoch. */
   seenMs: number
@@ -43,6 +45,7 @@ export class FollowerState {
     this.seenMs = leader.nowMs
     this.#leaderEndAtLastFetch = leader.endOffset
     this.endOffset = fetch.fetchOffset
+    this.truncatedTo = Number.POSITIVE_INFINITY
     this.brokerEpoch = fetch.brokerEpoch
   }
 

@@ -153,3 +153,13 @@ test('in a new leader epoch every follower has to show up again', () => {
   strictEqual(replicas.end(120), -1)
   deepStrictEqual([...replicas.followerEnds.values()], [-1, -1])
 })
+
+test("after a truncation, a follower's old records do not count for the new ones at their offsets", () => {
+  const { replicas, fetched } = bench()
+  for (const id of [1, 2]) fetched(id, 100)
+  replicas.truncated(40)
+  fetched(1, 60, 60)
+  strictEqual(replicas.end(60), 40)
+  fetched(2, 60, 60)
+  strictEqual(replicas.end(60), 60)
+})

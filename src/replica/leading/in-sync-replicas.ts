@@ -88,6 +88,7 @@ export class InSyncReplicas {
   /** After a truncation, the epoch starts no later than the new log end. */
   truncated(logEndOffset: number): void {
     this.#epochStart = Math.min(this.#epochStart, logEndOffset)
+    for (const follower of this.#followers.values()) follower.truncatedTo = Math.min(follower.truncatedTo, logEndOffset)
   }
 
   /** Records a follower's position. Throws PartitionUnavailable if it is no replica, or has a stale broker epoch. */
@@ -115,9 +116,10 @@ export class InSyncReplicas {
    */
   end(logEndOffset: number): number {
     let end = logEndOffset
-    for (const [id, follower] of this.#followers)
-      if (follower.endOffset < end && (this.#mayBeMember(id) || this.#isJoining(follower, { id, logEndOffset })))
-        end = follower.endOffset
+    for (const [id, follower] of this.#followers) {
+      const shared = Math.min(follower.endOffset, follower.truncatedTo)
+      if (shared < end && (this.#mayBeMember(id) || this.#isJoining(follower, { id, logEndOffset }))) end = shared
+    }
     return end
   }
 

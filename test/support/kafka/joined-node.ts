@@ -10,6 +10,12 @@ export interface JoinedNodeOptions extends Omit<LockstepOptions, 'clusterId'> {
 /** Where a node joins. */
 export type JoinedCluster = Pick<KafkaCluster, 'clusterId' | 'controllerAddresses'>
 
+/** LOCKSTEP_LOCAL_BYTES runs any suite with nodes that keep only that much of their mirrors. `all` is a full copy. */
+function localLimit(): Record<string, string> {
+  const bytes = process.env['LOCKSTEP_LOCAL_BYTES'] ?? 'all'
+  return bytes === 'all' ? {} : { 'lockstep.log.local.max.bytes': bytes }
+}
+
 /** What the node's file says about the cluster that it joins. */
 export const joiningProperties = (cluster: JoinedCluster, nodeId: number): Readonly<Record<string, string>> => ({
   'process.roles': 'broker',
@@ -32,6 +38,7 @@ export function startJoinedNode(
       ...joiningProperties(cluster, nodeId),
       // A busy machine misses one heartbeat now and then.
       'broker.heartbeat.interval.ms': '1000',
+      ...localLimit(),
       ...properties,
     },
   })

@@ -1,7 +1,7 @@
 // Whether a mirror topic equals its source: offsets, bytes as Kafka's tools see them, records as Java reads them.
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
-import { checkIndexes, type DumpedBatch, dumpLog } from './logs.ts'
+import { checkIndexes, type DumpedBatch, dumpLog, tailStartOf } from './logs.ts'
 import type { ConsumeArgs, Consumed, TopicSide } from './topic-side.ts'
 
 /** Source and destination of a link. */
@@ -35,15 +35,17 @@ export async function assertEqualTopics(sides: Sides, topic: string): Promise<vo
   await waitUntilInSync(sides, topic)
   const { partitions } = await sides.source.describe(topic)
   for (const { partition, logStart, highWatermark } of partitions) {
+    const isTail = (await tailStartOf(sides.mirror, `${topic}-${partition}`)) > 0
     const where = { partition, fromOffset: logStart }
     const [there, here] = await Promise.all([
       dumpLog(sides.source, topic, where),
-      dumpLog(sides.mirror, topic, where),
-      checkIndexes(sides.mirror, topic, partition),
+      isTail ? undefined : dumpLog(sides.mirror, topic, where),
+      isTail ? undefined : checkIndexes(sides.mirror, topic, partition),
     ])
     strictEqual(there.length > 0, highWatermark > logStart, `${topic}-${partition} has batches to compare`)
-    assertEqualBatches(here, there, `${topic}-${partition}`)
-    await assertEqualReplicas(sides, { topic, partition, logStart, there })
+    if (here) assertEqualBatches(here, there, `${topic}-${partition}`)
+    const replicas = [...(isTail ? [sides.mirror] : []), ...(sides.replicas ?? [])]
+    await assertEqualReplicas({ ...sides, replicas }, { topic, partition, logStart, there })
   }
   await Promise.all([assertEqualReads(sides, topic), assertEqualTimeSearch(sides, topic)])
 }
@@ -57,14 +59,16 @@ interface ExpectedCopy {
   readonly there: readonly DumpedBatch[]
 }
 
-/** A follower hears of the log start and the end of the leader with its next fetch. */
+/** A follower hears of the log start and the end of the leader with its next fetch. A node may have only a tail. */
 export async function assertEqualReplicas({ replicas = [] }: Sides, expected: ExpectedCopy): Promise<void> {
-  const { topic, partition, logStart: fromOffset, there } = expected
+  const { topic, partition, logStart, there } = expected
   const compared = replicas.map((replica, index) =>
     eventually(
       async () => {
+        const fromOffset = Math.max(logStart, await tailStartOf(replica, `${topic}-${partition}`))
         const copy = await dumpLog(replica, topic, { partition, fromOffset })
-        assertEqualBatches(copy, there, `replica ${index + 1} of ${topic}-${partition}`)
+        const kept = there.filter(({ lastOffset }) => lastOffset >= fromOffset)
+        assertEqualBatches(copy, kept, `replica ${index + 1} of ${topic}-${partition}`)
       },
       { intervalMs: 500 },
     ),

@@ -1,5 +1,7 @@
 // Partition logs as Kafka's DumpLogSegments prints them, made comparable; used by the mirror scenarios.
 import { strictEqual } from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { TopicSide } from './topic-side.ts'
 
 /** A batch line of a dump with the lines of its records. */
@@ -29,6 +31,12 @@ export async function dumpLog(side: TopicSide, topic: string, options: DumpOptio
   const { output, problems } = await dump(side, files)
   strictEqual(withoutGaps(problems), '', `DumpLogSegments finds faults in ${topic}-${partition}`)
   return batchesOf(output).filter(batch => batch.lastOffset >= fromOffset)
+}
+
+/** The offset below which a node has dropped its copy of a partition. 0 for a full copy, such as a broker's. */
+export async function tailStartOf({ dataDirectory }: Pick<TopicSide, 'dataDirectory'>, name: string): Promise<number> {
+  const text = await readFile(join(dataDirectory, name, 'lockstep-dropped'), 'utf8').catch(() => '0 0\n')
+  return Number(/(\d+) 0\n$/.exec(text)?.[1])
 }
 
 /** Which part of a topic to dump. */

@@ -27,6 +27,7 @@ export const incidentKinds = [
   'config_changed',
   'taken_away',
   'group_beyond_end',
+  'lost_replicas',
 ] as const
 
 export type IncidentKind = (typeof incidentKinds)[number]
@@ -139,6 +140,7 @@ export class PartitionMetrics {
       return `checking whether the source removed markers or tombstones before they were mirrored${progress}`
     }
     const log = this.logState()
+    if (log?.loss !== undefined) return log.loss
     if (log?.fillingTo !== undefined)
       return `filling offsets that have no records, up to ${log.fillingTo} (at offset ${log.logEndOffset})`
     const stall = this.stall?.logEnd === log?.logEndOffset ? this.stall?.message : undefined
@@ -320,6 +322,7 @@ export class PartitionMetrics {
 
   #reasonKind(log: MirrorLogState | undefined): PartitionReport['reasonKind'] {
     if (this.isAuditing) return 'audit'
+    if (log?.loss !== undefined) return 'loss'
     if (log?.fillingTo !== undefined) return 'fill'
     return this.transientError === undefined && log?.underMinIsr ? 'min-isr' : undefined
   }

@@ -1,0 +1,199 @@
+/** Keeps the mirror logs of a node within `lockstep.log.local.max.bytes`, by dropping segments and delaying appends. */
+import { forEachBounded } from '../../core/bounded-work.ts'
+import { type Clock, sharedSleep, sleep } from '../../core/clock.ts'
+import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { isStorageFailure } from '../log-failure.ts'
+import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { inSyncBrokers, type TailedReplica, type TailPeers } from './tailed-replica.ts'
+
+export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'> {
+  readonly brokerId: number
+  readonly hosted: Iterable<TailedReplica>
+  readonly image: () => MetadataImage
+  readonly storageFailed: (replica: TailedReplica, error: unknown) => void
+  readonly clock: Clock
+}
+
+/**
+ * Shares of the limit. Dropping begins at `high`, and ends at `low`. Above `reserved`, only an empty log may append, so
+ * that a partition whose brokers are down does not stop the others.
+ */
+const SHARE = { low: 0.6, high: 0.75, reserved: 0.9 }
+/** A segment takes at most this share, so that dropping one leaves most of the tail. */
+export const SEGMENT_SHARE = 1 / 32
+/** An append waits this long for brokers that are merely slower than the source. */
+const WAIT_MS = 5000
+const POLL_MS = 10
+const FOLLOWER_BACKOFF_MS = 100
+const PARALLEL_DROPS = 16
+/** A refused append is repeated at least this often. */
+const FULL_MS = 15_000
+
+export class LocalLimit {
+  readonly #options: LocalLimitOptions
+  readonly #poll: () => Promise<void>
+  /** Between two sweeps, it is an upper bound. */
+  #usedBytes = 0
+  #appendingBytes = 0
+  #sweeping: Promise<void> | undefined
+  #nextSweepMs = 0
+  #refused: { readonly reason: string; readonly atMs: number } | undefined
+  #isClosed = false
+
+  constructor(options: LocalLimitOptions) {
+    this.#options = options
+    this.#poll = sharedSleep(options.clock, POLL_MS)
+  }
+
+  get usedBytes(): number {
+    return this.#limited().reduce((sum, { log }) => sum + log.sizeBytes, 0)
+  }
+
+  /** Why a mirror is waiting for room, with the remedy. */
+  get problem(): string | undefined {
+    const { reason, atMs = -Infinity } = this.#refused ?? {}
+    const isFull = this.#usedBytes >= SHARE.reserved * this.#options.bytesMax
+    return isFull && this.#options.clock.monotonicMs() - atMs < FULL_MS ? reason : undefined
+  }
+
+  /** True if the log counts, and enough Kafka brokers have everything below its high watermark. */
+  mayDrop(replica: TailedReplica): boolean {
+    return this.#isLimited(replica) && this.#dropBlocker(replica) === undefined
+  }
+
+  /** Runs the append of a leader once there is room. Rejects with PartitionUnavailable if none is made in time. */
+  async whenRoom<T>(
+    replica: TailedReplica & { readonly commitBlocker: string | undefined },
+    bytes: number,
+    append: () => Promise<T>,
+  ): Promise<T> {
+    const { bytesMax, clock } = this.#options
+    const untilMs = clock.monotonicMs() + WAIT_MS
+    const isFull = (): boolean => this.#usedBytes >= bytesMax * (replica.log.sizeBytes > 0 ? SHARE.reserved : 1)
+    while (isFull() && !replica.unavailable && !this.#isClosed) {
+      await this.sweep()
+      if (!isFull()) break
+      const blocker = replica.commitBlocker ?? this.#dropBlocker(replica)
+      if (blocker !== undefined || clock.monotonicMs() >= untilMs) throw this.#refusal(blocker)
+      await this.#poll()
+    }
+    return await this.counting(bytes, append)
+  }
+
+  /**
+   * A follower always takes a first response, or two full nodes could wait for each other. The leader's own limit bounds
+   * what the follower cannot drop.
+   */
+  mayFollow(replica: TailedReplica): boolean {
+    return this.#usedBytes < this.#options.bytesMax || replica.log.sizeBytes === 0 || !this.#isLimited(replica)
+  }
+
+  /** Resolves when a follower without room should try again. */
+  async afterSweep(): Promise<void> {
+    await this.sweep()
+    if (this.#usedBytes >= this.#options.bytesMax) await sleep(this.#options.clock, FOLLOWER_BACKOFF_MS)
+  }
+
+  async counting<T>(bytes: number, append: () => Promise<T>): Promise<T> {
+    this.#usedBytes += bytes
+    this.#appendingBytes += bytes
+    try {
+      return await append()
+    } finally {
+      this.#appendingBytes -= bytes
+      if (this.#usedBytes > SHARE.high * this.#options.bytesMax) void this.sweep()
+    }
+  }
+
+  /** Measures the logs, and drops segments if they are too large. Never rejects. */
+  async sweep(): Promise<void> {
+    if (!this.#isClosed && this.#options.clock.monotonicMs() >= this.#nextSweepMs)
+      this.#sweeping ??= this.#sweep().finally(() => {
+        this.#sweeping = undefined
+      })
+    await this.#sweeping
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#sweeping
+  }
+
+  async #sweep(): Promise<void> {
+    const { bytesMax, hosted, clock, storageFailed } = this.#options
+    const beganMs = clock.monotonicMs()
+    this.#usedBytes = this.#appendingBytes
+    for (const { log } of hosted) this.#usedBytes += log.sizeBytes
+    // Only now is it worth finding out which logs count.
+    if (this.#usedBytes > SHARE.high * bytesMax) this.#usedBytes = this.#appendingBytes + this.usedBytes
+    if (this.#usedBytes <= SHARE.high * bytesMax) return
+    let excess = this.#usedBytes - SHARE.low * bytesMax
+    const largestFirst = this.#limited()
+      .map(replica => ({ replica, bytes: replica.log.tail.bytesBelow(replica.highWatermark) }))
+      .filter(({ replica, bytes }) => bytes > 0 && this.mayDrop(replica))
+      .sort((a, b) => b.bytes - a.bytes)
+    // A scan of thousands of logs that frees nothing must not take much of the CPU time.
+    if (largestFirst.length === 0) this.#nextSweepMs = beganMs + POLL_MS + 10 * (clock.monotonicMs() - beganMs)
+    await forEachBounded(largestFirst, PARALLEL_DROPS, async ({ replica, bytes: available }) => {
+      const bytes = Math.min(excess, available)
+      if (bytes <= 0 || this.#isClosed) return
+      excess -= bytes
+      await replica.writes
+        .run(() => this.#drop(replica, bytes))
+        .catch(error => {
+          if (!replica.unavailable && isStorageFailure(error)) storageFailed(replica, error)
+        })
+    })
+  }
+
+  /** Runs in the write queue, because a truncation lowers the high watermark. */
+  async #drop(replica: TailedReplica, bytes: number): Promise<void> {
+    const { log, highWatermark } = replica
+    if (replica.unavailable || !this.mayDrop(replica)) return
+    const before = log.sizeBytes
+    await log.tail.drop({ limit: highWatermark, bytes })
+    this.#usedBytes -= before - log.sizeBytes
+  }
+
+  #limited(): TailedReplica[] {
+    return [...this.#options.hosted].filter(replica => replica.log.sizeBytes > 0 && this.#isLimited(replica))
+  }
+
+  /**
+   * An ordinary topic counts while this node joins its replicas without replacing one, as it does before a reverse or a
+   * restore. Otherwise the node may be meant as one of the topic's full copies.
+   */
+  #isLimited({ topic, log, assignment }: TailedReplica): boolean {
+    const kind = this.#options.kindOf(topic)
+    if (kind !== 'ordinary') return kind !== 'internal'
+    const { addingReplicas, removingReplicas } = assignment
+    const replacesBroker = removingReplicas.some(id => isJavaBroker(this.#options.image(), id))
+    return log.tail.dropped.length > 0 || (addingReplicas.includes(this.#options.brokerId) && !replacesBroker)
+  }
+
+  /** The nodes count towards `min.insync.replicas`, so dropped records must have that many copies without them. */
+  #dropBlocker({ name, assignment, settings }: TailedReplica): string | undefined {
+    const image = this.#options.image()
+    const { replicas, addingReplicas, removingReplicas } = assignment
+    const brokers = replicas.filter(id => isJavaBroker(image, id))
+    if (brokers.every(id => removingReplicas.includes(id)))
+      return `${name} has no replica on a Kafka broker. Reassign it`
+    const settled = brokers.filter(id => !addingReplicas.includes(id))
+    const required = Math.max(1, Math.min(settings.minInsyncReplicas, settled.length))
+    const inSync = inSyncBrokers(image, assignment)
+    if (inSync.length >= required) return undefined
+    const missing = brokers.filter(id => !inSync.includes(id)).join(', ')
+    return `${name} is on ${inSync.length} of the ${required} in-sync Kafka brokers that it needs. Bring back broker ${missing}`
+  }
+
+  #refusal(blocker = 'they are behind. Check their disks and network'): PartitionUnavailable {
+    const { brokerId, clock } = this.#options
+    const reason =
+      `node ${brokerId} has reached lockstep.log.local.max.bytes, and cannot drop records before the Kafka brokers ` +
+      `have them: ${blocker}`
+    this.#refused = { reason, atMs: clock.monotonicMs() }
+    return new PartitionUnavailable(ErrorCode.NOT_ENOUGH_REPLICAS, reason)
+  }
+}

@@ -1,0 +1,183 @@
+/** Lets a joined node keep only the tail of each mirror log. Its replicas share one, if the node has a limit. */
+import type { ProducerState } from '../../client/partition-requests.ts'
+import { ByteBudget } from '../../core/byte-budget.ts'
+import { repeat, sharedSleep, type Timer } from '../../core/clock.ts'
+import type { Logger } from '../../core/logger.ts'
+import { ProducerEntry } from '../../log/producer-entry.ts'
+import type { TailStart } from '../../log/truncate-log.ts'
+import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { BrokerReads } from './broker-reads.ts'
+import { FollowerRead, type FollowerReadParts } from './follower-read.ts'
+import { LocalLimit, type LocalLimitOptions } from './local-limit.ts'
+import { findTailStart, type LeaderEnd } from './tail-start.ts'
+import type { TailedReplica, TailPeers } from './tailed-replica.ts'
+import { WholeLog } from './whole-log.ts'
+
+interface LedReplica extends TailedReplica {
+  /** -1 for a follower that has not fetched in this leader epoch. */
+  readonly followerEnds: ReadonlyMap<number, number>
+}
+
+export interface LogTailsOptions extends TailPeers, LocalLimitOptions {
+  readonly led: () => Iterable<LedReplica>
+  /** Gives up the leadership, and checks the log as a follower. */
+  readonly resign: (replica: TailedReplica, reason: PartitionUnavailable) => void
+  readonly logger: Logger
+}
+
+/** For the reads of all followers. */
+const READ_AHEAD_BYTES = 64 * 1024 * 1024
+const PERIOD_MS = 1000
+/** How long a new leader waits for a Kafka broker to reach its log end. */
+const PRODUCERS_MS = 5000
+const POLL_MS = 20
+
+export class LogTails {
+  readonly limit: LocalLimit
+  readonly brokers: BrokerReads
+  readonly #options: LogTailsOptions
+  readonly #readParts: FollowerReadParts
+  readonly #reads = new Map<TailedReplica, Map<number, FollowerRead>>()
+  readonly #completing = new Map<TailedReplica, Promise<void>>()
+  readonly #poll: () => Promise<void>
+  readonly #timer: Timer
+
+  constructor(options: LogTailsOptions) {
+    const { clock } = options
+    this.#options = options
+    this.limit = new LocalLimit(options)
+    this.brokers = new BrokerReads(options)
+    this.#readParts = { brokers: this.brokers, memory: new ByteBudget(READ_AHEAD_BYTES), clock }
+    this.#poll = sharedSleep(clock, POLL_MS)
+    this.#timer = repeat(clock, PERIOD_MS, () => this.#check())
+  }
+
+  wholeLogOf(replica: TailedReplica): WholeLog {
+    return new WholeLog(replica, this.brokers)
+  }
+
+  /** Undefined if the follower's offset lies in the tail. */
+  followerRead(
+    replica: TailedReplica,
+    { follower, offset, onRead }: { follower: number; offset: number; onRead: () => void },
+  ): FollowerRead | undefined {
+    const known = this.#reads.get(replica)?.get(follower)
+    if (offset >= replica.log.tail.startOffset) return void known?.pause()
+    const read = known ?? new FollowerRead(replica, this.#readParts, { follower, onRead })
+    this.#reads.set(replica, (this.#reads.get(replica) ?? new Map<number, FollowerRead>()).set(follower, read))
+    return read
+  }
+
+  /** Call it after a truncation, which makes what was read ahead obsolete. */
+  forgetReads(replica: TailedReplica): void {
+    for (const read of this.#reads.get(replica)?.values() ?? []) read.pause()
+    this.#reads.delete(replica)
+  }
+
+  findTailStart(replica: TailedReplica, leader: LeaderEnd): Promise<TailStart | undefined> {
+    return findTailStart(replica, leader, { ...this.#options, nowMs: this.#options.clock.nowMs() })
+  }
+
+  /** The dropped offsets that every Kafka replica has reported not to have. A replica that is down may have them. */
+  lostRange(replica: LedReplica): { readonly from: number; readonly to: number } | undefined {
+    const { log } = replica
+    if (!log.tail.isPartial || this.brokers.brokersOf(replica).length > 0) return undefined
+    const ends = [...replica.followerEnds].flatMap(([id, end]) => (isJavaBroker(this.#options.image(), id) ? end : []))
+    const to = log.tail.startOffset
+    const isLost = ends.length > 0 && ends.every(end => end >= 0 && end < to)
+    return isLost ? { from: Math.max(log.logStartOffset, ...ends), to } : undefined
+  }
+
+  /**
+   * Resolves when the leader knows the producers and open transactions of the whole log, or no replica can know them.
+   * It must not append before. Rejects with PartitionUnavailable.
+   */
+  async completeProducers(replica: LedReplica): Promise<void> {
+    if (replica.log.tail.knowsProducers) return
+    const running =
+      this.#completing.get(replica) ?? this.#complete(replica).finally(() => this.#completing.delete(replica))
+    this.#completing.set(replica, running)
+    await running
+  }
+
+  async close(): Promise<void> {
+    this.#timer.cancel()
+    await this.limit.close()
+  }
+
+  async #complete(replica: LedReplica): Promise<void> {
+    const { clock } = this.#options
+    const { log, name } = replica
+    const untilMs = clock.monotonicMs() + PRODUCERS_MS
+    while (!this.lostRange(replica)) {
+      if (replica.unavailable) throw replica.unavailable
+      const { logEndOffset } = log
+      const { leaderEpoch } = replica.assignment
+      const brokers = await this.#brokersAtEnd(replica)
+      const producers = brokers.length > 0 && (await this.brokers.producers(replica, brokers))
+      const isCurrent = log.logEndOffset === logEndOffset && replica.assignment.leaderEpoch === leaderEpoch
+      if (producers && isCurrent && !replica.unavailable) return log.tail.addProducers(producers.map(entryOf))
+      if (clock.monotonicMs() >= untilMs)
+        throw new PartitionUnavailable(
+          ErrorCode.NOT_ENOUGH_REPLICAS,
+          `only the Kafka brokers know the open transactions of ${name}, and none of them is in sync`,
+        )
+      await this.#poll()
+    }
+  }
+
+  /** A log can end in an offset gap, which its followers do not enter. */
+  async #brokersAtEnd(replica: LedReplica): Promise<number[]> {
+    const { log, followerEnds } = replica
+    const lastEnd = ((await log.lastBatch())?.lastOffset ?? log.tail.startOffset - 1) + 1
+    return this.brokers.brokersOf(replica).filter(id => {
+      const end = followerEnds.get(id) ?? -1
+      return end >= lastEnd && end <= log.logEndOffset
+    })
+  }
+
+  #check(): Promise<void> {
+    for (const [replica, reads] of this.#reads) {
+      for (const [follower, read] of reads) if (read.expire()) reads.delete(follower)
+      if (replica.unavailable || reads.size === 0) this.forgetReads(replica)
+    }
+    for (const replica of [...this.#options.led()]) {
+      if (this.#hasMissedTruncation(replica)) this.#resign(replica)
+      // Consumers of a paused mirror need the last stable offset too.
+      else if (!replica.log.tail.knowsProducers) this.completeProducers(replica).catch(() => {})
+    }
+    return this.limit.sweep()
+  }
+
+  /**
+   * True if all in-sync brokers end below the tail. The previous leader has then truncated them, and died before this
+   * node did the same. The node cannot give them the dropped records back.
+   */
+  #hasMissedTruncation(replica: LedReplica): boolean {
+    const { tail } = replica.log
+    if (!tail.isPartial) return false
+    const { followerEnds } = replica
+    const ends = this.brokers.brokersOf(replica).map(id => followerEnds.get(id) ?? -1)
+    return ends.length > 0 && ends.every(end => end >= 0 && end < tail.startOffset)
+  }
+
+  #resign(replica: LedReplica): void {
+    const message = `${replica.name} was truncated below the records that this node has`
+    this.#options.logger.warn('resigning, so that a Kafka broker can lead', { reason: message })
+    this.#options.resign(replica, new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, message))
+  }
+}
+
+/** DescribeProducers omits the offsets of a producer's last batch. */
+function entryOf(producer: ProducerState): ProducerEntry {
+  const { producerId, producerEpoch, coordinatorEpoch, lastSequence, lastTimestamp, transactionStart } = producer
+  const timestamp = { timestampHigh: Number(lastTimestamp >> 32n), timestampLow: Number(lastTimestamp & 0xffff_ffffn) }
+  return Object.assign(new ProducerEntry(producerId), timestamp, {
+    producerEpoch,
+    coordinatorEpoch,
+    transactionFirstOffset: transactionStart ?? -1,
+    batches: lastSequence < 0 ? [] : [{ lastSequence, lastOffset: -1, offsetDelta: 0, ...timestamp }],
+  })
+}

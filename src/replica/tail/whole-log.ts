@@ -1,0 +1,86 @@
+/** Reads a log from its log start offset on: its tail on this node, and the rest on a Kafka broker. */
+import type { BatchPlace } from '../../log/batch-lookup.ts'
+import { LogError } from '../../log/log-error.ts'
+import type { ReadRequest, ReadResult } from '../../log/log-reader.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { TimestampedOffset } from '../../log/time-search.ts'
+import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { type BrokerReads, READ_BYTES_MAX } from './broker-reads.ts'
+import type { TailedReplica } from './tailed-replica.ts'
+
+export type LogReads = Pick<PartitionLog, 'read' | 'lastBatch' | 'offsetForTimestamp' | 'maxTimestamp'>
+
+const MAX_TIMESTAMP = -3n
+
+/** Rejects like the log, or with PartitionUnavailable if no broker responds. That is never an offset gap. */
+export class WholeLog implements LogReads {
+  readonly #replica: TailedReplica
+  readonly #brokers: BrokerReads
+
+  constructor(replica: TailedReplica, brokers: BrokerReads) {
+    this.#replica = replica
+    this.#brokers = brokers
+  }
+
+  /** `brokers` defaults to those in sync. */
+  async read(request: ReadRequest, brokers?: readonly number[]): Promise<ReadResult> {
+    const { log } = this.#replica
+    for (let { offset } = request; ; ) {
+      if (offset < log.logStartOffset || offset >= log.tail.startOffset)
+        try {
+          return await log.read({ ...request, offset })
+        } catch (error) {
+          if (!(error instanceof LogError && error.kind === 'dropped')) throw error
+        }
+      const found = await this.#brokers.read(this.#replica, { ...request, offset }, brokers).catch(error => {
+        // The brokers follow the log start offset.
+        if (offset >= log.logStartOffset) throw error
+      })
+      if (found && (found.records.length > 0 || found.nextOffset === offset)) return found
+      offset = found?.nextOffset ?? offset
+    }
+  }
+
+  async lastBatch(): Promise<BatchPlace | undefined> {
+    const { log } = this.#replica
+    let last = await log.lastBatch()
+    // The dropped records may end in an offset gap, so the search steps back further each time.
+    for (let end = log.tail.startOffset, span = 1; !last && end > log.logStartOffset; span *= 4) {
+      const from = Math.max(log.logStartOffset, end - span)
+      last = await this.#lastBatchIn(from, end)
+      end = from
+    }
+    return last
+  }
+
+  async offsetForTimestamp(timestamp: bigint): Promise<TimestampedOffset | undefined> {
+    const local = await this.#replica.log.offsetForTimestamp(timestamp)
+    return (await this.#findDropped(timestamp)) ?? local
+  }
+
+  async maxTimestamp(): Promise<TimestampedOffset | undefined> {
+    const local = await this.#replica.log.maxTimestamp()
+    const dropped = await this.#findDropped(MAX_TIMESTAMP)
+    return dropped && dropped.timestamp >= (local?.timestamp ?? -1n) ? dropped : local
+  }
+
+  async #lastBatchIn(from: number, end: number): Promise<BatchPlace | undefined> {
+    let last: BatchPlace | undefined
+    for (let offset = from; offset < end; ) {
+      const found = await this.read({ offset, maxOffset: end, maxBytes: READ_BYTES_MAX, minOneBatch: true })
+      if (found.kind !== 'batches' || found.records.length === 0) break
+      last = [...batchesIn(found.records)].at(-1)
+      offset = found.nextOffset
+    }
+    return last
+  }
+
+  /** Call it after the local search, so that a segment which is dropped meanwhile is in one of the two. */
+  async #findDropped(timestamp: bigint): Promise<TimestampedOffset | undefined> {
+    const { log } = this.#replica
+    const found = log.tail.isPartial ? await this.#brokers.find(this.#replica, timestamp) : undefined
+    if (!found || found.offset >= log.tail.startOffset) return undefined
+    // A broker learns of a new log start offset only with its next fetch.
+    return { ...found, offset: Math.max(found.offset, log.logStartOffset) }
+  }
+}
