@@ -118,8 +118,13 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
     })
   for (const { name, plan, keepsDeny } of topics)
     warnings.push(...(plan?.warnings ?? []), ...(keepsDeny ? [`${keptDenyText(`"${name}"`)}.`] : []))
-  const released = new Set(topics.flatMap(({ name, plan }) => (plan ? name : [])))
-  for (const link of state.links()) warnings.push(...uncoveredGroupWarnings(state, link, { topics: released }).values())
+  for (const link of state.links()) {
+    // Without a node, no mirror advances, and a group's output may be released in another run.
+    const running = state.mirrorsOf(link.linkId).filter(mirror => mirror.state !== 'STOPPED')
+    const outputs = new Set(running.map(({ mirrorTopic }) => mirrorTopic))
+    const named = new Set(topics.flatMap(({ name }) => (outputs.has(name) ? name : [])))
+    warnings.push(...uncoveredGroupWarnings(state, link, { topics: named, outputs }).values())
+  }
   return { state, topics, collisions, warnings }
 }
 

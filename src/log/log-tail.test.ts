@@ -95,7 +95,7 @@ for (const [name, change] of Object.entries(changes))
         const { fs, store, log, batches } = await filled()
         await dropHalf(log)
         const lastOperation = fs.operations + interruptions
-        fs.failWhen = () => (fs.operations > lastOperation ? systemError('EIO') : undefined)
+        fs.failWhen = () => (fs.operations > lastOperation ? systemError('EIO', name) : undefined)
         isDone = await change(
           log,
           batches.map(each => each.baseOffset),

@@ -36,7 +36,7 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly trailsLogStart?: boolean | undefined
   /** The source's leader epoch at the last fetch response. The log had been validated against that leader. */
   readonly sourceLeaderEpoch?: number | undefined
-  /** Other nodes send it only while the mirror is stopping. */
+  /** Other nodes send it only on request, and while the mirror is stopping. */
   readonly recentWriters?: RecentWriters | undefined
 }
 
@@ -69,8 +69,8 @@ export interface NodeEngine {
   releaseFetching(mirror: MirrorRef, holdId: string, position?: number): Promise<void>
   /** Resolves once the node has replayed the state up to `position`, and has no forwarded write in flight. */
   drainForwarding(mirror: MirrorRef, position: number): Promise<void>
-  /** The reports of all partitions that the node mirrors. */
-  reports(): Promise<readonly PartitionReport[]>
+  /** The reports of all partitions that the node mirrors. Those of the given topics include their recent writers. */
+  reports(withWriters?: readonly Uuid[]): Promise<readonly PartitionReport[]>
 }
 
 /** The other nodes of this cluster, according to its metadata. */

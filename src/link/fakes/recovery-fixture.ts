@@ -29,7 +29,7 @@ export class RecoveryFixture extends EngineFixture {
 
   write(topic: string, count: number, more?: Parameters<typeof batchAt>[2]): number {
     const partition = this.partition(topic)
-    partition.append(batchAt(partition.highWatermark, count, more))
+    partition.append(batchAt(partition.highWatermark, count, { epoch: partition.leaderEpoch, ...more }))
     return partition.highWatermark
   }
 

@@ -168,7 +168,7 @@ export class TwoNodes {
         holdFetching: (...of) => call('hold', service => service.holdFetching(...of)),
         releaseFetching: (...of) => call('release', service => service.releaseFetching(...of)),
         drainForwarding: (...of) => call('drain', service => service.drainForwarding(...of)),
-        reports: () => call('reports', service => service.reports()),
+        reports: withWriters => call('reports', service => service.reports(withWriters)),
       }
     }
     const leading: ClusterNodes['leading'] = topicId => {

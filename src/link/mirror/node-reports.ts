@@ -4,7 +4,8 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { Suspensions } from '../../core/suspensions.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { ClusterNodes, PartitionReport } from '../api/node-api.ts'
+import type { ClusterNodes, PartitionReport, RecentWriters } from '../api/node-api.ts'
+import { withDeadline } from '../state/deadline.ts'
 import { boundedLagMs } from './partition/lag-clock.ts'
 
 export interface NodeReportsOptions {
@@ -16,6 +17,8 @@ export interface NodeReportsOptions {
 const PERIOD_MS = 2000
 /** An older report counts as unknown. */
 const FRESH_MS = 10_000
+/** A dry run waits no longer for a node. */
+const WRITERS_MS = 800
 
 interface Known {
   readonly report: PartitionReport
@@ -23,6 +26,7 @@ interface Known {
   /** When the report was requested. It is no older, however long its response was delayed. */
   readonly sentMs: number
   readonly atMs: number
+  readonly writers: { readonly list: RecentWriters; readonly atMs: number } | undefined
 }
 
 export class NodeReports {
@@ -58,8 +62,29 @@ export class NodeReports {
   receive(node: number, reports: readonly PartitionReport[], sentMs: number): void {
     this.#suspensions.check()
     const atMs = this.#options.clock.monotonicMs()
-    for (const report of reports)
-      this.#known.set(nameOf(report.topicId, report.partition), { report, node, sentMs, atMs })
+    for (const report of reports) {
+      const name = nameOf(report.topicId, report.partition)
+      const { writers } = this.#known.get(name) ?? {}
+      // A periodic report must not replace the writers that a dry run has just read.
+      const kept = writers && atMs - writers.atMs < FRESH_MS ? writers : undefined
+      const known = report.recentWriters ? { list: report.recentWriters, atMs } : kept
+      this.#known.set(name, {
+        report: known ? { ...report, recentWriters: known.list } : report,
+        node,
+        sentMs,
+        atMs,
+        writers: known,
+      })
+    }
+  }
+
+  /** Reads the recent transactional producers of these topics from the other nodes. Never rejects. */
+  async readWriters(topicIds: readonly Uuid[]): Promise<void> {
+    const { nodes, clock } = this.#options
+    const leaders = new Set(topicIds.flatMap(topicId => nodes?.leading(topicId) ?? []))
+    if (!nodes || leaders.size === 0) return
+    const read = (): Promise<unknown> => Promise.all([...leaders].map(node => this.#query(nodes, node, topicIds)))
+    await withDeadline(clock, WRITERS_MS, read).catch(() => {})
   }
 
   /** Starts to poll all nodes. Idempotent. */
@@ -95,10 +120,10 @@ export class NodeReports {
   }
 
   /** Never rejects. The metrics of a node that does not respond become unknown. */
-  async #query(nodes: ClusterNodes, node: number): Promise<void> {
+  async #query(nodes: ClusterNodes, node: number, withWriters?: readonly Uuid[]): Promise<void> {
     try {
       const sentMs = this.#options.clock.monotonicMs()
-      const reports = await nodes.engine(node).reports()
+      const reports = await nodes.engine(node).reports(withWriters)
       if (this.#timer) this.receive(node, reports, sentMs)
       this.#requestErrors.delete(node)
     } catch (error) {

@@ -95,9 +95,10 @@ export class NodeService implements NodeEngine {
     return stopping.some(({ handOver }) => handOver === undefined) ? undefined : 'the mirror has been handed over'
   }
 
-  async reports(): Promise<readonly PartitionReport[]> {
+  async reports(withWriters: readonly Uuid[] = []): Promise<readonly PartitionReport[]> {
     const { desired } = this.#options.context
-    return [...desired.mirrors()].flatMap(record => this.#reportsOf(record))
+    const asked = new Set(withWriters)
+    return [...desired.mirrors()].flatMap(record => this.#reportsOf(record, asked.has(record.topicId)))
   }
 
   #release(topicId: Uuid, holdId: string): void {
@@ -114,13 +115,13 @@ export class NodeService implements NodeEngine {
     for (const [topicId, { holdId }] of this.#held) this.#release(topicId, holdId)
   }
 
-  #reportsOf({ linkId, mirrorTopic, topicId }: MirrorRef): PartitionReport[] {
+  #reportsOf({ linkId, mirrorTopic, topicId }: MirrorRef, withWriters = false): PartitionReport[] {
     const { runtime, desired, destination, clock } = this.#options.context
     const topic = runtime(linkId)?.mirror(mirrorTopic)
     if (topic?.topicId !== topicId) return []
     const isStopping = desired.mirror(linkId, mirrorTopic)?.stopping !== undefined
     return topic.metrics
       .filter(({ partition }) => destination.leads(topicId, partition))
-      .map(metrics => metrics.report(topicId, clock.monotonicMs(), { withWriters: isStopping }))
+      .map(metrics => metrics.report(topicId, clock.monotonicMs(), { withWriters: withWriters || isStopping }))
   }
 }

@@ -17,7 +17,26 @@ const COMMITS_PER_GROUP_MAX = 4096
 
 /** Oldest first. Empty if the offset is not the source's. */
 export const commitsOf = ({ source, earlier = [] }: WrittenOffset): readonly DatedCommit[] =>
-  source ? [...earlier, source] : []
+  source ? [...earlier, source.validTo === undefined ? source : cappedAt(source, source.validTo)] : []
+
+/** The metadata describes the position that was lost. */
+const cappedAt = ({ sinceMs }: DatedCommit, offset: number): DatedCommit => ({ offset, metadata: '', sinceMs })
+
+/** Lowers the commits that were read up to `readMs` and lie beyond `offset`. Returns `own` itself if there are none. */
+export function withCommitsCapped(
+  own: WrittenOffset,
+  { offset = Number.POSITIVE_INFINITY, readMs }: { readonly offset: number | undefined; readonly readMs: number },
+): WrittenOffset {
+  const isLost = (commit: DatedCommit): boolean => commit.offset > offset && commit.sinceMs <= readMs
+  const { source, earlier } = own
+  if (!source || !commitsOf(own).some(isLost)) return own
+  const validTo = Math.min(source.validTo ?? offset, offset)
+  return {
+    ...own,
+    source: isLost(source) ? { ...source, validTo } : source,
+    earlier: earlier?.map(commit => (isLost(commit) ? cappedAt(commit, offset) : commit)),
+  }
+}
 
 /** The group's commit at a recovery point, or undefined if the link does not know it. */
 export const commitAt = (own: WrittenOffset, pointMs: number): DatedCommit | undefined =>

@@ -196,6 +196,14 @@ test('a progress topic does not pass a topic that was just failed over', async (
   deepEqual(fixture.boundsOf('connect-offsets'), [0, 0])
 })
 
+test('a dry run warns of a progress topic that it would leave waiting', async () => {
+  const fixture = await RecoveryFixture.start(PROGRESS, ['connect-offsets'])
+  const warningsOf = async (...names: string[]) =>
+    (await fixture.failOver({ validateOnly: true }, names)).warnings?.join()
+  match((await warningsOf('orders')) ?? '', /these progress topics wait for .*: connect-offsets\./)
+  equal(await warningsOf('orders', 'invoices', 'connect-offsets'), '')
+})
+
 test('a progress topic is promoted together with its data', async () => {
   const fixture = await RecoveryFixture.start(PROGRESS, ['connect-offsets'])
   poll(fixture)

@@ -3,9 +3,10 @@ import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/
 import { test } from 'node:test'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
-import { mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
 
 /** 300 more orders and their commit are mirrored, but not their invoices. */
 async function lagging(configs?: Record<string, string>, more?: readonly string[]) {
@@ -70,6 +71,27 @@ test('a mirror does not pass for the output that replaces its records after an u
   deepEqual(fixture.engine.describeLink('west').recoveryPoint?.heldBackBy, ['invoices'])
   await fixture.failOver()
   equal(fixture.offsetOf(), 100)
+})
+
+test('a group does not return to a commit whose input an unclean election has removed', async () => {
+  for (const regrown of [30, 80])
+    for (const isSeenShort of [true, false]) {
+      const fixture = await RecoveryFixture.start()
+      for (const topic of ['orders', 'invoices']) fixture.source.stalled.add(topic)
+      fixture.work(50)
+      await fixture.pass(35)
+      for (const topic of ['orders', 'invoices']) fixture.partition(topic).truncateTo(100)
+      fixture.source.stalled.clear()
+      if (isSeenShort) await fixture.pass(35)
+      else fixture.write('orders', regrown)
+      await fixture.pass(35)
+      fixture.source.stalled.add('invoices')
+      fixture.work(regrown)
+      await fixture.pass(35)
+      await fixture.start()
+      await fixture.failOver()
+      equal(fixture.offsetOf(), 100, `${regrown} ${isSeenShort}`)
+    }
 })
 
 test('a clean election in an idle topic holds no recovery point back, even after its failover', async () => {
@@ -388,4 +410,43 @@ test('a failover lists the transactional producers that wrote after the recovery
   const unknown = { producers: [{ ...open, lastOffset: null }], isComplete: false }
   deepEqual((await fixture.failOver()).splitTransactions, unknown)
   deepEqual(fixture.engine.describeMirror('west', 'orders').splitTransactions, unknown)
+})
+
+test('the forced deletion of a link names the transactions that it may have split', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.write('orders', 2, { producerId: 7n, transactional: true })
+  await fixture.mirrorAll()
+  const report = await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
+  match(
+    report.warnings.join('\n'),
+    /^orders: .* may be split: 7 \(partition 0, last offset 101, aborted from 100\)\.$/m,
+  )
+})
+
+test('a dry run lists the transactional producers of the partitions that another node leads', async () => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  const engine = nodes.engines[1]
+  await engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: false })
+  const { partitions } = nodes.source.addTopic('orders', 2)
+  await engine.createMirror('west', mirrorRequest('orders'))
+  partitions[1]?.append(batchAt(0, 3, { producerId: 7n, transactional: true }))
+  await nodes.mirrorAll()
+  const [row] = await engine.alterMirrors('west', 'failover', { selection: { pattern: '.*' }, validateOnly: true })
+  const producers = [{ producerId: 7, partition: 1, lastOffset: 2, abortedOffset: 0 }]
+  deepEqual(row?.splitTransactions, { producers, isComplete: true })
+  await nodes.stop()
+})
+
+test('after the kill switch, a failover and its dry run leave the groups alone and list their offsets', async () => {
+  const fixture = await lagging()
+  fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+  for (const topic of ['orders', 'invoices'])
+    fixture.cluster.fence.takenAway.add(`${fixture.cluster.topicNamed(topic)?.topicId}/0`)
+  for (const validateOnly of [true, false]) {
+    const text = warnings(await fixture.failOver({ validateOnly }))
+    match(text, /are not rewound, .*: "billing" to 100 in partition 0\.$/m)
+    doesNotMatch(text, /Groups resume|cannot return/)
+  }
+  equal(fixture.offsetOf(), 400)
 })

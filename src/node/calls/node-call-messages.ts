@@ -1,7 +1,7 @@
 /** The calls between Lockstep nodes of a cluster as they travel, by name: what is asked, and what is answered. */
 import type { FinishRequest, FinishResult } from '../../destination/client/stop/finish-calls.ts'
 import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
-import type { FetchingHold, MirrorRef, PartitionReport } from '../../link/api/node-api.ts'
+import type { FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../../link/api/node-api.ts'
 
 export interface CallBodies {
   readonly 'stop-fetching': {
@@ -26,7 +26,10 @@ export interface CallBodies {
     readonly asked: { readonly calls: readonly BatchedCall[] }
     readonly answer: readonly CallResponse<FetchingCall>[]
   }
-  readonly reports: { readonly asked: object; readonly answer: readonly PartitionReport[] }
+  readonly reports: {
+    readonly asked: { readonly withWriters?: Parameters<NodeEngine['reports']>[0] }
+    readonly answer: readonly PartitionReport[]
+  }
   readonly logs: {
     readonly asked: { readonly requests: readonly LogRequest[] }
     readonly answer: readonly LogResult[]

@@ -41,7 +41,7 @@ export class NodeCallService implements NodeCallHandler {
         return null
       },
       batch: ({ calls }) => Promise.all(calls.map(({ name, asked }) => this.#run(name, asked))),
-      reports: () => engine.reports(),
+      reports: ({ withWriters }) => engine.reports(withWriters),
       logs: ({ requests }) => logs?.serve(requests) ?? otherMode(),
       finish: ({ requests }) => finishCalls?.serve(requests) ?? otherMode(),
     }

@@ -81,7 +81,8 @@ export class NodeCalls implements ClusterNodes {
       drainForwarding: async (mirror: MirrorRef, position: number) => {
         await this.#callBatched(nodeId, 'drain-forwarding', { mirror, position })
       },
-      reports: (): Promise<readonly PartitionReport[]> => this.#call(nodeId, 'reports', {}),
+      reports: (withWriters): Promise<readonly PartitionReport[]> =>
+        this.#call(nodeId, 'reports', withWriters ? { withWriters } : {}),
     }
   }
 

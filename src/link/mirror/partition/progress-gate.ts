@@ -48,7 +48,8 @@ export class ProgressGate {
     const topics = this.#limit()?.waitsFor() ?? []
     const reason =
       topics.length > 0
-        ? `this progress topic must not run ahead of ${listed(topics)}. Let those mirrors catch up, or fail them and this one over`
+        ? `this progress topic must not run ahead of ${listed(topics)}. Resume those mirrors, or let them catch up. ` +
+          'If they were failed over, fail this one over too, or wait for consumer.offset.rewind.max.ms'
         : 'this progress topic waits for a new recovery point. Check it with "lockstep link describe"'
     return { retryAfterMs: Math.max(retryAfterMs, 1000), reason }
   }

@@ -192,9 +192,19 @@ async function recoveryOf(
     recovery: plan?.choice,
     warningsOf({ mirrorTopic: mirrorTopicName }, result) {
       const row = { ...result, mirrorTopicName, errorCode: null, errorMessage: null, lags: [] }
-      return (report?.(row) ?? row).warnings ?? []
+      return [...((report?.(row) ?? row).warnings ?? []), ...splitWarning(result)]
     },
   }
+}
+
+function splitWarning({
+  splitTransactions: { producers } = { producers: [], isComplete: true },
+}: ActionResult): string[] {
+  const named = producers.map(({ producerId, partition, lastOffset, abortedOffset }) => {
+    const aborted = abortedOffset === null ? '' : `, aborted from ${abortedOffset}`
+    return `${producerId} (partition ${partition}, last offset ${lastOffset ?? 'unknown'}${aborted})`
+  })
+  return named.length > 0 ? [`Transactions of these producers may be split: ${listed(named, 100)}.`] : []
 }
 
 /** Also succeeds if another request has stopped the mirror, or its topic was deleted. */

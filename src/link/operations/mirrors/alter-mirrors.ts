@@ -193,13 +193,17 @@ async function prepareFailover(
   const [{ report, previews }] = await Promise.all([
     (request.validateOnly ? previewOffsetsForFailover : syncOffsetsForFailover)(context, link, topics),
     !keepsRetention(context, link, request) && readSourceRetention(context, link, topics),
+    request.validateOnly &&
+      context.nodes.reports.readWriters(
+        topics.flatMap(topic => context.desired.mirror(link.linkId, topic)?.topicId ?? []),
+      ),
   ])
   const plan = await planRecovery(context, link.linkId, { ...request, topics, previews })
   const reports = [
     report,
     plan && (await reportRecovery(context, link.linkId, plan)),
     reportUnrewound(context, link, { ...request, topics }),
-    request.validateOnly ? suggestProgressTopics(context, link.linkId) : undefined,
+    request.validateOnly ? suggestProgressTopics(context, link.linkId, topics) : undefined,
     withSchemas,
   ]
   return { report: first => reports.reduce((row, next) => next?.(row) ?? row, first), recovery: plan?.choice }

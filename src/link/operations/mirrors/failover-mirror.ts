@@ -186,7 +186,7 @@ async function previewLogs(
       ownPartitions(context, record),
       forwardingKeyOf(record),
     )
-    const points = await stopPointsOf(context, record, logs, { recovery })
+    const points = await stopPointsOf(context, record, logs, { recovery, isPreview: true })
     const endOffsets: number[] = []
     for (const [index, { partition, log, markers }] of logs.entries())
       endOffsets[partition] = Math.max(points[index]?.stopOffset ?? 0, log.state().logEndOffset) + markers

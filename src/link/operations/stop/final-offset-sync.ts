@@ -21,10 +21,11 @@ import {
 } from '../../tasks/groups/group-offsets-sync.ts'
 import { keepGroupOffsets } from '../../tasks/groups/group-offsets-upkeep.ts'
 import { rewindReason } from '../../tasks/groups/plan-group.ts'
-import { holdsSourceLog, localMirrors } from '../../tasks/groups/synced-topics.ts'
+import { localMirrors } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
 import type { RowReport } from './mirror-positions.ts'
+import { isRewindable } from './plan-recovery.ts'
 
 type Context = Pick<
   OperationContext,
@@ -134,7 +135,9 @@ const REPROCESSING = 'Consumers repeat what they have processed since the last s
 /** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
 function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly string[]) {
   const { source, configs, groupStates } = context.runtime(linkId) ?? {}
-  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
+  const mirrors = topics
+    .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+    .filter(record => isRewindable(context.destination, record))
   if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
   const partsOf = (signal: AbortSignal) =>
     groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }))

@@ -12,7 +12,7 @@ import type { StoredCommit, WrittenOffset } from '../../state/records/group-offs
 import type { MirrorRecord, RecoveryChoice } from '../../state/records/mirror-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'clock' | 'runtime'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime'>
 
 export interface RecoveryRequest extends Pick<MirrorActionOptions, 'useRecoveryPoint' | 'useLatestOffsets'> {
   readonly topics: readonly string[]
@@ -47,9 +47,15 @@ export interface RecoveryPlan {
 /** A log that has not responded by then counts with what was last known of it. */
 const CHECK_MS = 400
 
+/** False after the kill switch, because the groups may be running here. */
+export const isRewindable = ({ fence }: Context['destination'], record: MirrorRecord | undefined): boolean =>
+  record !== undefined &&
+  holdsSourceLog(record) &&
+  !record.startOffsets.every((_, partition) => fence?.isTakenAway(record.topicId, partition))
+
 /** Resolves to undefined if the link takes no recovery points. */
 export async function planRecovery(
-  { desired, clock, runtime }: Context,
+  { desired, destination, clock, runtime }: Context,
   linkId: Uuid,
   request: RecoveryRequest,
 ): Promise<RecoveryPlan | undefined> {
@@ -64,7 +70,7 @@ export async function planRecovery(
   await withDeadline(clock, CHECK_MS, () => points.check([...mirrors, ...stopped])).catch(() => {})
   const { timeMs: pointMs, heldBackBy } = points.pointOf(mirrors)
 
-  const running = new Set(topics.filter(topic => holdsSourceLog(desired.mirror(linkId, topic))))
+  const running = new Set(topics.filter(topic => isRewindable(destination, desired.mirror(linkId, topic))))
   const groups = configs.must('consumer.offset.sync.enable')
     ? [...new Set([...desired.groupsWrittenBy(linkId), ...(previews?.keys() ?? [])])].filter(syncedGroups(configs))
     : []

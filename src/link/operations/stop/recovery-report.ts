@@ -13,11 +13,13 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
 import { inWaves } from '../../tasks/groups/group-waves.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'
+import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
+import { isFollowedProgress } from '../../tasks/recovery/recovery-points.ts'
 import { uncoveredGroupWarnings } from '../../tasks/recovery/uncovered-groups.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { NAMED_TOPICS_MAX } from '../../views/recovery-view.ts'
 import type { RowReport } from './mirror-positions.ts'
-import type { RecoveryPlan, RecoveryRequest, SyncedOffset } from './plan-recovery.ts'
+import { isRewindable, type RecoveryPlan, type RecoveryRequest, type SyncedOffset } from './plan-recovery.ts'
 import { type RecoveredTopic, recoveryWarner } from './recovery-warnings.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'nodes'>
@@ -65,11 +67,22 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
   }
 }
 
-/** Warns of the groups that the link no longer syncs, and of an option that has no effect. */
-export function reportUnrewound({ desired, runtime }: Context, link: LinkRecord, request: RecoveryRequest): RowReport {
+/** Warns of the groups that the link no longer syncs or rewinds, and of an option that has no effect. */
+export function reportUnrewound(
+  { desired, destination, runtime }: Context,
+  link: LinkRecord,
+  request: RecoveryRequest,
+): RowReport {
   const configs = runtime(link.linkId)?.configs
   const syncs = configs?.must('consumer.offset.sync.enable')
-  const isSkipped = (configs && syncs && syncedGroups(configs)) || undefined
+  const isSynced = configs && syncs ? syncedGroups(configs) : () => false
+  const rewound = new Set(
+    request.topics.filter(topic => {
+      const record = desired.mirror(link.linkId, topic)
+      return !holdsSourceLog(record) || isRewindable(destination, record)
+    }),
+  )
+  const isSkipped = (group: string, topic: string): boolean => rewound.has(topic) && isSynced(group)
   const topics = new Set(request.topics)
   const running = new Set(request.topics.filter(topic => desired.mirror(link.linkId, topic)?.state !== 'STOPPED'))
   const ofTopics = uncoveredGroupWarnings(desired, link, { topics, isSkipped })
@@ -85,15 +98,30 @@ export function reportUnrewound({ desired, runtime }: Context, link: LinkRecord,
 }
 
 /** For a dry run, which is the last chance to name the topic in the link's properties. */
-export function suggestProgressTopics({ desired, runtime }: Context, linkId: Uuid): RowReport {
+export function suggestProgressTopics(
+  { desired, runtime }: Context,
+  linkId: Uuid,
+  topics: readonly string[],
+): RowReport {
   const configs = runtime(linkId)?.configs
   const names = new Set(desired.mirrorsOf(linkId).flatMap(({ sourceTopic, mirrorTopic }) => [sourceTopic, mirrorTopic]))
   const unknown = configs?.must(PROGRESS_KEY).filter(name => !names.has(name)) ?? []
   const ofLink = unknown.length > 0 && `${PROGRESS_KEY} names topics that the link does not mirror: ${listed(unknown)}.`
+  const named = new Set(topics)
+  const left = desired
+    .mirrorsOf(linkId)
+    .flatMap(record =>
+      configs && isFollowedProgress(configs, record) && !named.has(record.mirrorTopic) ? record.mirrorTopic : [],
+    )
+  const ofLeft =
+    left.length > 0 &&
+    `If the source still writes to the failed-over topics, these progress topics wait for ${REWIND_KEY}: ${listed(left)}.`
   return row => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
     if (!configs || !record || row.errorCode !== null) return row
-    const hints = [progressTopicHint(configs, record.sourceTopic), ofLink].filter(hint => typeof hint === 'string')
+    const hints = [progressTopicHint(configs, record.sourceTopic), ofLink, ofLeft].filter(
+      hint => typeof hint === 'string',
+    )
     return hints.length > 0 ? { ...row, warnings: [...(row.warnings ?? []), ...hints] } : row
   }
 }

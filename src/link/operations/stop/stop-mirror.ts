@@ -204,7 +204,7 @@ export function stopPointsOf(
   context: StopContext,
   record: MirrorRecord,
   logs: readonly FinalLog[],
-  failover?: { readonly recovery: RecoveryChoice | undefined },
+  failover?: { readonly recovery: RecoveryChoice | undefined; readonly isPreview?: boolean },
 ): Promise<StopPointRecord[]> {
   const disturbed = new Set(disturbedPartitions(record))
   return mapAll(logs, async final => {
@@ -216,6 +216,7 @@ export function stopPointsOf(
     const point = stopPointOf(context, record, { ...final, foreignOffset, report })
     if (!failover) return point
     const of = { log: final.log, report, pointMs: failover.recovery?.pointMs, partitions: logs.length }
-    return { ...point, ...splitWritersOf({ ...of, stopOffset: point.stopOffset }) }
+    // In a dry run, the mirror has gone on since another node listed its writers.
+    return { ...point, ...splitWritersOf({ ...of, stopOffset: failover.isPreview ? 0 : point.stopOffset }) }
   })
 }

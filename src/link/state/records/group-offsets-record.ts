@@ -19,6 +19,8 @@ export interface StoredCommit extends DatedCommit {
   /** When it was read from the source. */
   readonly timeMs: number
   readonly isShare: boolean
+  /** Set if the source has lost the records from this offset up to the commit. */
+  readonly validTo?: number | undefined
 }
 
 export interface WrittenOffset {
@@ -65,6 +67,7 @@ const table = message({
                 timeMs: int64(),
                 isShare: bool(),
                 sinceMs: int64({ tag: 0 }),
+                validTo: int64({ tag: 1, default: -1n }),
               }),
               { tag: 0 },
             ),
@@ -92,6 +95,16 @@ const decodedCommit = ({ offset, metadata, sinceMs }: EncodedCommit): DatedCommi
   return { offset: Number(offset), metadata, sinceMs: Number(sinceMs) }
 }
 
+function decodedSource(source: EncodedCommit & { timeMs: bigint; isShare: boolean; validTo: bigint }): StoredCommit {
+  const { timeMs, isShare, validTo } = source
+  return {
+    ...decodedCommit(source),
+    timeMs: Number(timeMs),
+    isShare,
+    ...(validTo >= 0n && { validTo: Number(validTo) }),
+  }
+}
+
 export function encodeGroupOffsets({ written }: GroupOffsetsRecord): Buffer {
   const topics = [...Map.groupBy(written, ({ topic }) => topic)].map(([topic, partitions]) => ({
     topic,
@@ -99,7 +112,16 @@ export function encodeGroupOffsets({ written }: GroupOffsetsRecord): Buffer {
       partition,
       offset: BigInt(offset),
       previousOffset: BigInt(previousOffset),
-      source: source ? [{ ...source, ...encodedCommit(source), timeMs: BigInt(source.timeMs) }] : [],
+      source: source
+        ? [
+            {
+              ...source,
+              ...encodedCommit(source),
+              timeMs: BigInt(source.timeMs),
+              validTo: BigInt(source.validTo ?? -1),
+            },
+          ]
+        : [],
       earlier: earlier.map(encodedCommit),
     })),
   }))
@@ -115,7 +137,7 @@ export function decodeGroupOffsets(body: Buffer, key: { linkId: Uuid; group: str
       partition,
       offset: Number(offset),
       previousOffset: Number(previousOffset),
-      ...(source && { source: { ...source, ...decodedCommit(source), timeMs: Number(source.timeMs) } }),
+      ...(source && { source: decodedSource(source) }),
       ...(earlier.length > 0 && { earlier: earlier.map(decodedCommit) }),
     })),
   )

@@ -131,7 +131,11 @@ function withEarlier(
   const confirmedMs = before?.source ? before.source.timeMs + STORED_TIME_PERIOD_MS : (absentMs ?? 0)
   const untilMs = Math.min(sinceMs, confirmedMs + rewindMaxMs)
   const earlier = commitsToKeep(commits, { untilMs, roundsMs, partitions })
-  return { source: { ...source, sinceMs }, earlier: earlier.length > 0 ? earlier : undefined }
+  const validTo = isUnchanged ? before.source.validTo : undefined
+  return {
+    source: { ...source, sinceMs, ...(validTo !== undefined && { validTo }) },
+    earlier: earlier.length > 0 ? earlier : undefined,
+  }
 }
 
 const storedCommit = ({ offset, metadata, timeMs, sinceMs, isShare }: SourceCommit): StoredCommit => ({

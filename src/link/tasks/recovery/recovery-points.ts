@@ -36,6 +36,13 @@ interface Round extends RecoveryRound {
   isChecked: boolean
 }
 
+interface RoundQuery {
+  readonly source: SourceCluster
+  readonly signal: AbortSignal
+  readonly progress?: Offsets
+  readonly onEnds?: (record: MirrorRecord, ends: readonly PartitionEnd[]) => void
+}
+
 /** What one coordinator's term knows. It begins with what is stored. */
 interface Term {
   readonly term: number | undefined
@@ -116,7 +123,7 @@ export class RecoveryPoints {
   /** Begins a round, which the other members will lack. Resolves to the errors of the topics that were not read. */
   async begin(
     mirrors: readonly MirrorRecord[],
-    { source, signal, progress = new Map() }: { source: SourceCluster; signal: AbortSignal; progress?: Offsets },
+    { source, signal, progress = new Map(), onEnds }: RoundQuery,
   ): Promise<TaskError[]> {
     const term = this.#current
     term.lastMs = Math.max(Math.floor(this.#parts.clock.nowMs()), term.lastMs + 1)
@@ -131,6 +138,7 @@ export class RecoveryPoints {
       // A record that was acknowledged with acks=1 can lie above the high watermark.
       includesUnreplicated: true,
       onEnds: (record, offsets) => {
+        onEnds?.(record, offsets)
         if (!this.#held.holds(record, offsets)) term.unsaved = 'change'
         round.ends.set(record.topicId, { offsets, skippedMs: lastSkipMs(record) })
       },

@@ -13,18 +13,22 @@ import type { SourceCluster } from '../../ports/index.ts'
 import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import type { GroupSyncStates } from '../groups/group-sync-states.ts'
 import { type SyncTask, taskErrorOf } from '../sync-task.ts'
+import { LostCommits } from './lost-commits.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
 import { readSourceEnds } from './source-ends.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'clock'>
+type Parts = Pick<EngineParts, 'desired' | 'linkChanges' | 'clock'>
 
 interface RecoveringLink {
   readonly linkId: Uuid
   readonly source: SourceCluster
   readonly configs: LinkConfigs
   readonly health: LinkHealth
+  readonly groupStates: Pick<GroupSyncStates, 'turns'>
   readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
   task(name: 'AutoCreateMirror'): SyncTask | undefined
 }
@@ -38,6 +42,7 @@ export class RecoveryTask {
   readonly #parts: Parts
   readonly #link: RecoveringLink
   readonly #points: RecoveryPoints
+  readonly #lostCommits: LostCommits
   #isRequested = false
   #begunMs = Number.NEGATIVE_INFINITY
   #members = 0
@@ -48,6 +53,7 @@ export class RecoveryTask {
     this.#parts = parts
     this.#link = link
     this.#points = points
+    this.#lostCommits = new LostCommits(parts, link)
   }
 
   /** The next run begins a round. */
@@ -105,12 +111,17 @@ export class RecoveryTask {
     const nowMs = clock.monotonicMs()
     if (!this.#isRequested && !hasGrown && nowMs - this.#begunMs < this.#roundMs) return
     const members = this.#points.members()
+    const followsSync = this.#isRequested
     this.#isRequested = false
     this.#begunMs = nowMs
     this.#members = members.length
     this.#progress = progress
-    if (members.length + topics.length === 0) this.#errors = []
-    else this.#errors = [...errors, ...(await this.#points.begin(members, { source, signal, progress }))]
+    const ends = new Map<MirrorRecord, readonly PartitionEnd[]>()
+    const readMs = this.#points.stamp({ hasChanged: false })
+    const query = { source, signal, progress, onEnds: ends.set.bind(ends) }
+    this.#errors =
+      members.length + topics.length === 0 ? [] : [...errors, ...(await this.#points.begin(members, query))]
+    if (followsSync) await this.#lostCommits.cap(ends, { readMs, signal })
   }
 
   /**

@@ -9,24 +9,29 @@ import { pointText, recoveryPointOf } from './round-list.ts'
 
 const NAMED_OFFSETS_MAX = 100
 
+interface UncoveredQuery {
+  readonly topics: ReadonlySet<string>
+  /** The mirror topics whose recovery point counts. Default: `topics`. */
+  readonly outputs?: ReadonlySet<string>
+  readonly isSkipped?: ((group: string, topic: string) => boolean) | undefined
+}
+
 /** A warning for each of these mirror topics that has such groups. */
 export function uncoveredGroupWarnings(
   state: DesiredState,
   { linkId, configs }: LinkRecord,
-  {
-    topics,
-    isSkipped,
-  }: { readonly topics: ReadonlySet<string>; readonly isSkipped?: ((group: string) => boolean) | undefined },
+  { topics, outputs = topics, isSkipped }: UncoveredQuery,
 ): Map<string, string> {
-  const mirrors = state.mirrorsOf(linkId).filter(({ mirrorTopic }) => topics.has(mirrorTopic))
+  const mirrors = state.mirrorsOf(linkId).filter(({ mirrorTopic }) => outputs.has(mirrorTopic))
   const { timeMs } = recoveryPointOf(state.recovery(linkId)?.rounds ?? [], mirrors)
   if (timeMs === undefined || new LinkConfigs(configs).must(REWIND_KEY) === 0) return new Map()
-  const groups = state.groupsWrittenBy(linkId).filter(group => !isSkipped?.(group))
-  const ahead = groups.flatMap(group =>
+  const ahead = state.groupsWrittenBy(linkId).flatMap(group =>
     state.groupOffsets(linkId, group).flatMap(own => {
       const offset = commitAt(own, timeMs)?.offset ?? own.offset
       const text = `${JSON.stringify(group)} to ${offset} in partition ${own.partition}`
-      return topics.has(own.topic) && offset < own.offset ? { topic: own.topic, text } : []
+      return topics.has(own.topic) && offset < own.offset && !isSkipped?.(group, own.topic)
+        ? { topic: own.topic, text }
+        : []
     }),
   )
   const warnings = new Map<string, string>()
