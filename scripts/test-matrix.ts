@@ -115,6 +115,8 @@ async function runSuite({ suite, combinations }: PlannedRun): Promise<void> {
     ['--test', '--test-isolation=none', '--test-force-exit', `test/suites/*/${suite.name}.suite.ts`],
     {
       env: {
+        // The node keeps a tail that is far smaller than the topics.
+        LOCKSTEP_LOCAL_BYTES: '65536',
         ...process.env,
         LOCKSTEP_DESTINATION_VERSION: destination,
         LOCKSTEP_DESTINATION_SHAPE: shape,

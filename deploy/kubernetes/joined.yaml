@@ -36,6 +36,7 @@ data:
     inter.broker.listener.name=PLAINTEXT
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
     listeners=PLAINTEXT://0.0.0.0:9092
+    lockstep.log.local.max.bytes=21474836480
     lockstep.schema.registry.allowed.urls=
     lockstep.secret.key.file=/etc/lockstep-secret/secret.key
     log.dirs=/var/lib/lockstep/data
@@ -88,7 +89,7 @@ spec:
         app.kubernetes.io/instance: lockstep
         app.kubernetes.io/name: lockstep
       annotations:
-        checksum/config: 578f322eea40a8ad331fd1d4e144f5ac6ea54c044b6f7667e69cbb9d9fad1989
+        checksum/config: 881fb7bb5ee2d5be5076396d7ee689e5d42d4877c758394b2200ba62b979c26e
     spec:
       terminationGracePeriodSeconds: 60
       enableServiceLinks: false

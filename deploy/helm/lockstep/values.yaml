@@ -22,6 +22,8 @@ joined:
   # The pod index is appended, so the nodes are brokers 1000, 1001 and so on. Do not change it after the first start.
   nodeIdPrefix: 100
   clusterId: ""
+  # The disk space for mirror logs on each node, 20 GiB. Keep it below half of storage.size. 0 keeps a full copy.
+  localMaxBytes: 21474836480
   # host:port of the KRaft controllers.
   controllers: []
   controllerListener:

@@ -26,6 +26,9 @@ import { assertEqualTopics } from '../../support/scenarios/equality.ts'
 import { type JoinedFixture, startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 
+// The nodes keep a tail that is far smaller than the topics.
+process.env['LOCKSTEP_LOCAL_BYTES'] ??= '65536'
+
 const skip = skipWithout('java', 'python')
 const NODES = [1001, 1002] as const
 const isNode = (id: number): boolean => NODES.some(node => node === id)

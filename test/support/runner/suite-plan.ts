@@ -70,6 +70,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'joined/joined-peers',
   'joined/joined-promote',
   'joined/joined-recovery',
+  'joined/joined-tails',
   'mirroring/differential',
   'mirroring/forwarded-produce',
   'mirroring/incidents',
@@ -123,6 +124,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'joined/joined-peers': { without: /either node is killed/ },
   'joined/joined-recovery': { without: /whose only node is dead/ },
   'joined/joined-rolling': { tests: /restarted one by one/, env: { LOCKSTEP_ROUNDS: '1' } },
+  'joined/joined-tails': { without: /higher replication factor|without enough brokers/ },
   'joined/mirror-joined': {
     without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
   },
@@ -136,6 +138,8 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
 
 const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
 const INTO_KAFKA_3 = { LOCKSTEP_DESTINATION_VERSION: '3.9.2' }
+const FULL_COPY = { LOCKSTEP_LOCAL_BYTES: 'all' }
+const TAILS = { LOCKSTEP_LOCAL_BYTES: '2048' }
 
 /** `SUITE+VARIANT` runs a suite again with these environment variables. */
 export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -144,6 +148,10 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   'client/client-migration+kafka-3': INTO_KAFKA_3,
   'client/client-mode+kafka-3': INTO_KAFKA_3,
   'degraded/matrix-sample+client': { LOCKSTEP_MODE: 'client' },
+  'failback/failback-joined+tails': TAILS,
+  'failback/joined-restore+tails': TAILS,
+  'failback/joined-reverse+tails': TAILS,
+  'failover/joined-failover+tails': TAILS,
   'failover/promote+joined': {
     ...FROM_KAFKA_3,
     LOCKSTEP_DESTINATION_VERSION: '4.4.0',
@@ -152,7 +160,11 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   'failover/promote+kafka-3': FROM_KAFKA_3,
   'joined/forwarding+kafka-3': INTO_KAFKA_3,
+  'joined/forwarding+tails': TAILS,
+  'joined/joined-chaos+full-copy': FULL_COPY,
+  'joined/joined-differential+full-copy': FULL_COPY,
   'joined/joined-placement+kafka-3': { LOCKSTEP_CLUSTER_VERSION: '3.9.2' },
+  'joined/joined-tails+kafka-3': INTO_KAFKA_3,
   'mirroring/incidents+kafka-3': FROM_KAFKA_3,
   'mirroring/kill-loop+kafka-3': FROM_KAFKA_3,
   'mirroring/many-topics+kafka-3': FROM_KAFKA_3,

@@ -4,7 +4,7 @@ import { ok } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import { assertEqualBatches } from './equality.ts'
 import type { JoinedPeersFixture } from './joined-peers-fixture.ts'
-import { dumpLog } from './logs.ts'
+import { dumpLog, tailStartOf } from './logs.ts'
 import type { TopicSide } from './topic-side.ts'
 
 export const partitions = [0, 1]
@@ -38,7 +38,7 @@ export async function leadersIn(side: TopicSide, topic: string): Promise<number[
   return all.map(({ leader }) => leader)
 }
 
-/** Every replica of the joined cluster has the batches that the other cluster has, at the same offsets. */
+/** Every replica of the joined cluster has the batches that the other cluster has, at the same offsets. A node may have only a tail. */
 export async function assertSameCopies(
   { there, copies }: Pick<JoinedPeersFixture, 'there' | 'copies'>,
   topic: string,
@@ -49,8 +49,10 @@ export async function assertSameCopies(
         async () => {
           const expected = await dumpLog(there, topic, { partition })
           ok(expected.length > 0)
-          const found = await dumpLog(copy, topic, { partition })
-          assertEqualBatches(found, expected, `replica ${index} of ${topic}-${partition}`)
+          const fromOffset = await tailStartOf(copy, `${topic}-${partition}`)
+          const found = await dumpLog(copy, topic, { partition, fromOffset })
+          const kept = expected.filter(({ lastOffset }) => lastOffset >= fromOffset)
+          assertEqualBatches(found, kept, `replica ${index} of ${topic}-${partition}`)
         },
         { intervalMs: 500 },
       )

@@ -82,6 +82,9 @@ lockstep.bootstrap.scram.users: SCRAM-SHA-256={{ $user }};SCRAM-SHA-512={{ $user
 process.roles: broker
 cluster.id: {{ quote .Values.joined.clusterId }}
 controller.quorum.bootstrap.servers: {{ join "," .Values.joined.controllers | quote }}
+{{- with int64 .Values.joined.localMaxBytes }}
+lockstep.log.local.max.bytes: {{ quote . }}
+{{- end }}
 {{- with .Values.joined.controllerListener }}
 controller.listener.names: {{ quote .name }}
 {{- if hasPrefix "SASL_" .protocol }}

@@ -1,0 +1,161 @@
+/**
+ * Compares joined nodes that keep only a tail with nodes that keep a full copy: the rate of the first copy, the time
+ * until an empty standby is in sync, and the rate at which a broker gets a new replica.
+ *
+ * `npm run bench:tails -- [--megabytes 10000] [--limit MEGABYTES] [--partitions N] [--only tail|full]`
+ *
+ * It needs six times the mirror's size on disk.
+ */
+import { ok, strictEqual } from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
+import { loadavg } from 'node:os'
+import { parseArgs } from 'node:util'
+import { eventually } from '../test/support/eventually.ts'
+import { peakWhile } from '../test/support/hostile/node-memory.ts'
+import { KafkaCluster } from '../test/support/kafka/cluster.ts'
+import { startJoinedNode } from '../test/support/kafka/joined-node.ts'
+import type { LockstepNode } from '../test/support/lockstep-process.ts'
+import { Opened } from '../test/support/opened.ts'
+import { partitionsAt } from '../test/support/scenarios/broker-view.ts'
+import { writeSecretKey } from '../test/support/security/secret-key-file.ts'
+import { type Backlog, fillTopic } from './mirror/backlog.ts'
+import { ClusterClient } from './mirror/cluster-client.ts'
+import { copyRate } from './mirror/copy-rate.ts'
+import { mirrorTopic } from './mirror/lockstep-side.ts'
+
+const { values } = parseArgs({
+  options: {
+    megabytes: { type: 'string', default: '10000' },
+    limit: { type: 'string', default: '1000' },
+    partitions: { type: 'string', default: '8' },
+    only: { type: 'string' },
+  },
+})
+const version = '4.3.1'
+const partitions = Number(values.partitions)
+const LONG = { timeoutMs: 900_000, intervalMs: 100 }
+
+interface Site {
+  readonly cluster: KafkaCluster
+  readonly nodes: readonly [LockstepNode, LockstepNode]
+  readonly brokers: readonly ClusterClient[]
+  readonly backlog: Backlog
+  readonly topic: string
+}
+
+const opened = new Opened()
+try {
+  console.log(`${JSON.stringify(values)}, load average ${loadavg()[0]?.toFixed(1)}`)
+  const source = await opened.add(KafkaCluster.start({ version }))
+  const client = await opened.add(ClusterClient.connect(source.bootstrap))
+  const size = { partitions, recordsPerBatch: 16, bytes: Number(values.megabytes) * 1e6 }
+  const backlog = await fillTopic(client, 'large', size)
+  const full = values.only === 'tail' ? undefined : await measure(source, backlog, undefined)
+  const tail = values.only === 'full' ? undefined : await measure(source, backlog, Number(values.limit) * 1e6)
+  if (full && tail) console.log(`tail / full copy: ${(tail / full).toFixed(2)}`)
+} finally {
+  await opened.close()
+}
+
+/** Resolves to the rate of the first copy. */
+async function measure(source: KafkaCluster, backlog: Backlog, limit: number | undefined): Promise<number> {
+  const own = new Opened()
+  try {
+    console.log(limit === undefined ? 'Full copy' : `Limit of ${limit / 1e6} MB`)
+    const shared = { 'default.replication.factor': '2', 'broker.session.timeout.ms': '30000' }
+    const cluster = await own.add(KafkaCluster.start({ version, brokers: 3, properties: shared }))
+    const properties = {
+      'lockstep.secret.key.file': await writeSecretKey(own),
+      ...(limit !== undefined && { 'lockstep.log.local.max.bytes': String(limit) }),
+    }
+    const join = (nodeId: number) => startJoinedNode(cluster, { nodeId, properties, deadlineMs: LONG.timeoutMs })
+    const nodes = await own.all([join(1001), join(1002)] as const)
+    const brokers = await own.all(cluster.brokers.map(({ address }) => ClusterClient.connect(address)))
+    await eventually(() => nodes[0].rest.call('GET', '/links'))
+    const topic = await mirrorTopic(nodes[0], source, { topic: backlog.topic, run: 0 })
+    const site = { cluster, nodes, brokers, backlog, topic }
+    const [peakBytes, rate] = await largestLogs(site, () => rateOf(site, { before: 0, copies: 2 }))
+    console.log(
+      `  first copy             ${rate.toFixed(0)} MB/s${limit ? `, at most ${(peakBytes / 1e6).toFixed(0)} MB on a node` : ''}`,
+    )
+    console.log(`  empty node in sync     ${(await replaceNode(site)).toFixed(1)} s`)
+    const [peakMib, throughNode] = await peakWhile(nodes[0].pid, () => addReplicas(site))
+    console.log(`  new replica from node  ${throughNode.toFixed(0)} MB/s, node RSS ${peakMib} MiB`)
+    if (limit !== undefined)
+      console.log(`  node / Kafka leader    ${(throughNode / (await fromKafkaLeader(site))).toFixed(2)}`)
+    return rate
+  } finally {
+    await own.close()
+  }
+}
+
+/** In MB/s per copy. `before` is the number of complete copies that the brokers have already. */
+async function rateOf(
+  { brokers, backlog, topic, nodes }: Site,
+  of: { before: number; copies: number },
+): Promise<number> {
+  const records = backlog.batches * backlog.recordsPerBatch
+  const ends = async (): Promise<number[]> => {
+    const all = await Promise.all(brokers.map(broker => broker.replicaEnds(topic, partitions)))
+    return [(all.flat().reduce((sum, end) => sum + end, 0) - of.before * records) / of.copies]
+  }
+  return (await copyRate({ backlog, ends, pids: [], failure: () => nodes[0].output, pollMs: 100 })).megabytesPerSecond
+}
+
+async function largestLogs<T>({ nodes }: Site, work: () => Promise<T>): Promise<[number, T]> {
+  let peak = 0
+  const sample = async ({ rest }: LockstepNode): Promise<void> => {
+    const { body } = await rest.request('GET', '/metrics')
+    peak = Math.max(peak, Number(/^lockstep_local_log_bytes (\d+)/m.exec(String(body))?.[1] ?? 0))
+  }
+  const timer = setInterval(() => void Promise.allSettled(nodes.map(sample)), 2000)
+  const result = await work().finally(() => clearInterval(timer))
+  return [peak, result]
+}
+
+const placement = ({ cluster, topic }: Site) => partitionsAt(cluster.node(1).address, topic)
+
+const allInSync = (site: Site): Promise<void> =>
+  eventually(async () => {
+    for (const { isr, replicas } of await placement(site)) strictEqual(isr.length, replicas.length)
+  }, LONG)
+
+/** Resolves to the seconds from the start of the process. */
+async function replaceNode(site: Site): Promise<number> {
+  const [, node] = site.nodes
+  await allInSync(site)
+  await node.stop()
+  await rm(node.dataDirectory, { recursive: true })
+  // The old session must not count.
+  await eventually(async () => ok((await placement(site)).every(({ isr }) => !isr.includes(1002))), LONG)
+  await new Promise(resolve => setTimeout(resolve, 30_000))
+  const beganMs = performance.now()
+  await node.start()
+  await allInSync(site)
+  return (performance.now() - beganMs) / 1000
+}
+
+async function addReplicas(site: Site): Promise<number> {
+  const all = (await placement(site)).map(({ replicas }) => [...new Set([...replicas, 1, 2, 3])])
+  await site.brokers[0]?.reassign(site.topic, all)
+  const rate = await rateOf(site, { before: 2, copies: 1 })
+  await allInSync(site)
+  return rate
+}
+
+/** The same new replicas after a promote. */
+async function fromKafkaLeader(site: Site): Promise<number> {
+  const { nodes, brokers, topic } = site
+  await nodes[0].rest.call('POST', '/links/run-0/mirrors:promote', { mirror_topic_names: [topic] })
+  const isDown = (count: number) => async () => {
+    for (const { replicas } of await placement(site)) strictEqual(replicas.length, count)
+  }
+  await eventually(isDown(3), LONG)
+  await brokers[0]?.reassign(
+    topic,
+    (await placement(site)).map(({ replicas }) => replicas.slice(0, 2)),
+  )
+  await eventually(isDown(2), LONG)
+  await new Promise(resolve => setTimeout(resolve, 2000))
+  return await addReplicas(site)
+}
