@@ -85,6 +85,12 @@ test('all problems are listed at once', () => {
   strictEqual(problems.length, 5, problems.join('\n'))
 })
 
+test('a standalone node cannot keep only tails', () => {
+  deepStrictEqual(problemsOf({ 'lockstep.log.local.max.bytes': '1073741824' }), [
+    'lockstep.log.local.max.bytes needs Kafka brokers that keep the older records: remove it, or join a cluster',
+  ])
+})
+
 test('a node that joins listens where the other brokers look for it', () => {
   const joining = {
     'process.roles': 'broker',

@@ -23,6 +23,7 @@ import {
 } from '../../support/upgrade/previous-release.ts'
 import { declaredSurface, missingFrom, servedSurface } from '../../support/upgrade/public-surface.ts'
 import { assertRegexRollback, regexFilters } from '../../support/upgrade/regex-rollback.ts'
+import { assertTailRollback } from '../../support/upgrade/tail-rollback.ts'
 
 /** Client mode, produce forwarding and REGEX filters came with 0.3.0. */
 const isBeforeFormat3 = (release: Release): boolean => release === '0.1.0' || release === '0.2.0'
@@ -55,6 +56,14 @@ for (const release of (Object.keys(RELEASES) as Release[]).reverse()) {
     assertSurfaceKept(root, release),
   )
 }
+
+test('every release refuses a data directory with tails, until the node has copied its logs in full', {
+  skip: skipWithoutHistory() || skipWithout('java'),
+}, async t => {
+  const opened = new Opened()
+  t.after(() => opened.close())
+  await assertTailRollback(opened, await Promise.all((Object.keys(RELEASES) as Release[]).map(previousRelease)))
+})
 
 async function assertSurfaceKept(root: string, release: Release): Promise<void> {
   const released = await declaredSurface(root)
