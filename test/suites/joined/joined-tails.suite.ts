@@ -155,7 +155,9 @@ test('records that no broker has any more are an incident, and a failover keeps 
     return loss.exec(JSON.stringify(described.health_reasons)) ?? Promise.reject(new Error(JSON.stringify(described)))
   })
   await eventually(async () => ok((await link.history('single')).some(({ event }) => event === 'lost_replicas')))
-  await link.failOver(['single'])
+  // The response does not wait for the broker, which must first copy the tail and join the ISR.
+  await nodes[0].rest.call('POST', `/links/${link.name}/mirrors:failover`, { mirror_topic_names: ['single'] })
+  await link.waitForStatus('single', 'STOPPED')
   const from = Number(last) + 1
   const [kept, all] = await Promise.all([here.consume('single'), there.consume('single', { from })])
   deepStrictEqual([kept[0]?.start, kept[0]?.records], [from, all[0]?.records])
