@@ -55,7 +55,9 @@ export function troubleshootingPage(): Page {
       ]),
       '## Failed mirrors',
       'A failed mirror reports its error in `mirror_topic_error`. `ILLEGAL_STATE` means that a client wrote to ' +
-        'the topic or that it was reassigned away from the nodes, and its reason names the remedy.',
+        'a joined mirror, or that it was reassigned away from the nodes. `FOREIGN_WRITE` means that a mirror in ' +
+        "client mode has records at offsets where its source has others, usually a client's. " +
+        'The reason names the remedy for both.',
       table(
         ['error', 'cause', 'remedy'],
         Object.entries(failureRemedies).map(([name, { cause, remedy }]) => [code(name), cause, `${remedy}.`]),

@@ -3,7 +3,7 @@ import { type MirrorAction, type MirrorActionOptions, mirrorActionOptions } from
 import type { CutoverData, ReadinessData, UnblockData } from '../rest/schemas/cutover.ts'
 import type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'
 import type { LinkEngineEvent } from '../rest/schemas/events.ts'
-import type { AdoptGroupResponse, LinkGroupData } from '../rest/schemas/groups.ts'
+import type { AdoptGroupResponse, LinkGroupData, MoveGroupResponse } from '../rest/schemas/groups.ts'
 import type { LinkConfigData, LinkData, LinkReport } from '../rest/schemas/links.ts'
 import type { AlterMirrorsResponse, AlterRow, MirrorData, MirrorStateChangeList } from '../rest/schemas/mirrors.ts'
 import type { SourceTopicData, TopicDeletionReport } from '../rest/schemas/source-topics.ts'
@@ -313,6 +313,11 @@ export class AdminClient {
   /** Lets the link overwrite the group's offsets that are in CONFLICT. */
   adoptGroup(link: string, group: string): Promise<AdoptGroupResponse> {
     return this.rest.post(`${linkPath(link)}/groups/${encodeURIComponent(group)}:adopt`)
+  }
+
+  /** Syncs the last offsets of a stopped source group, and excludes it. Status 409 means that it is not ready yet. */
+  moveGroup(link: string, group: string): Promise<MoveGroupResponse> {
+    return this.rest.post(`${linkPath(link)}/moved-groups`, { body: { group_id: group } })
   }
 
   /** Configs that a link syncs cannot be changed on its mirrors. */

@@ -13,6 +13,8 @@ export interface Endpoint {
   readonly url: string
   readonly user?: string | undefined
   readonly password?: string | undefined
+  /** As in `ClientOptions`, which take precedence. */
+  readonly cluster?: string | undefined
   /** TLS options: `ca` for the trusted CAs, and `cert` and `key` for a client certificate. */
   readonly certificates?: (SecureContextOptions & Pick<ConnectionOptions, 'checkServerIdentity'>) | undefined
 }
@@ -95,12 +97,13 @@ export class RestClient {
   async clusterId(signal?: AbortSignal): Promise<string> {
     if (this.#clusterId !== undefined) return this.#clusterId
     const id = await this.#fetchClusterId(signal)
-    const { url } = await this.#resolved()
+    const { url, cluster } = await this.#resolved()
+    const expected = this.#expectedCluster ?? cluster
     if (id === undefined) throw notLockstep(url)
-    if (id !== (this.#expectedCluster ?? id))
+    if (id !== (expected ?? id))
       throw new RestFailure(
         404,
-        `the node at ${url} belongs to cluster "${id}", not "${this.#expectedCluster}"`,
+        `the node at ${url} belongs to cluster "${id}", not "${expected}"`,
         'Correct the cluster id (--cluster), or use the URL of a node in that cluster (--url).',
       )
     this.#clusterId = id

@@ -1,7 +1,7 @@
 /** The commands that need a node's code or a Kafka client. All others are REST clients. */
 import { flushCompileCache } from 'node:module'
 import type { CommandRow } from '../cli/command-row.ts'
-import { DRY_RUN, FORCE } from '../cli/table/options.ts'
+import { DRY_RUN, FORCE, SELECTION } from '../cli/table/options.ts'
 import { printableText } from '../core/printable.ts'
 
 /** Node's default of four is too few: every partition that is written to waits for the disk in a thread of its own. */
@@ -49,6 +49,55 @@ async function runDemo({ once, cutover, source, topic }: DemoOptions): Promise<n
 }
 
 export const RUN_NODES: readonly CommandRow[] = [
+  {
+    path: 'plan',
+    text: 'read two clusters, choose a mode, and write the files and the runbook of a move; needs no node',
+    options: [
+      {
+        flags: '--for <purpose>',
+        text: 'migration or disaster-recovery (default: migration)',
+        completes: ['migration', 'disaster-recovery'],
+      },
+      { flags: '--source-bootstrap-server <host:port,...>', text: 'Kafka brokers of the source', required: true },
+      {
+        flags: '--source-command-config <file>',
+        text: 'Kafka client properties that the link will use',
+        completes: 'files',
+      },
+      { flags: '--destination-bootstrap-server <host:port,...>', text: 'Kafka brokers of the destination' },
+      {
+        flags: '--destination-command-config <file>',
+        text: 'Kafka client properties for the destination, which nodes in client mode will use',
+        completes: 'files',
+      },
+      ...SELECTION,
+      {
+        flags: '--mode <mode>',
+        text: 'client, joined or standalone (default: the one that fits)',
+        completes: ['client', 'joined', 'standalone'],
+      },
+      {
+        flags: '--node <host[:port],...>',
+        text: 'the host of each node, and its REST port; its Kafka listeners take the next ports (default: this machine, 8090)',
+        repeatable: true,
+      },
+      { flags: '--link <name>', text: 'the name of the link (default: from-source)' },
+      {
+        flags: '--source-allows-everyone <bool>',
+        text: "the source's allow.everyone.if.no.acl.found",
+        completes: ['true', 'false'],
+      },
+      { flags: '--bandwidth <MB/s>', text: 'the rate of the line, for the estimates (default: 100)' },
+      { flags: '--sample <time>', text: 'how long to observe the write rates (default: 5s)' },
+      { flags: '--directory <path>', text: 'where to write the plan (default: lockstep-plan)', completes: 'files' },
+      { flags: '--force', text: 'replace an earlier plan there, except its secret key and users' },
+    ],
+    examples: [
+      'plan --source-bootstrap-server old:9092 --destination-bootstrap-server new:9092',
+      'plan --for disaster-recovery --source-bootstrap-server old:9092 --mode standalone',
+    ],
+    load: async () => (await import('./plan-command.ts')).plan,
+  },
   {
     path: 'server',
     text: 'run a node',

@@ -4,6 +4,7 @@
  */
 
 import type { CommandRow, OptionRow } from './command-row.ts'
+import { CONTEXT_COMMANDS } from './table/context-commands.ts'
 import { CUTOVER_COMMAND } from './table/cutover-command.ts'
 import { FILE_COMMANDS } from './table/file-commands.ts'
 import { GROUP_COMMANDS } from './table/group-commands.ts'
@@ -29,6 +30,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   tail: 'records that a restore exported before truncating them',
   node: 'Lockstep nodes of this cluster',
   user: 'users of the REST API',
+  context: 'saved addresses and credentials of nodes',
 }
 
 export const COMMANDS: readonly CommandRow[] = [
@@ -40,10 +42,18 @@ export const COMMANDS: readonly CommandRow[] = [
   ...GROUP_COMMANDS,
   ...TOPIC_COMMANDS,
   ...NODE_COMMANDS,
+  ...CONTEXT_COMMANDS,
 ]
 
 export const GLOBAL_OPTIONS: readonly OptionRow[] = [
-  { flags: '--url <url>', text: 'REST endpoint of a node (default: $LOCKSTEP_URL or http://127.0.0.1:8090)' },
+  {
+    flags: '--context <name>',
+    text: 'use this saved context, or the one in this file (default: $LOCKSTEP_CONTEXT or the current one)',
+  },
+  {
+    flags: '--url <url>',
+    text: 'REST endpoint of a node (default: $LOCKSTEP_URL, the context or http://127.0.0.1:8090)',
+  },
   { flags: '--cluster <id>', text: 'refuse to run unless the node belongs to this cluster' },
   {
     flags: '--certificate-authority-path <file>',
@@ -60,7 +70,7 @@ export const GLOBAL_OPTIONS: readonly OptionRow[] = [
     text: 'PEM file with the client key (default: $LOCKSTEP_CLIENT_KEY)',
     completes: 'files',
   },
-  { flags: '--no-authentication', text: 'do not send $LOCKSTEP_USER and $LOCKSTEP_PASSWORD' },
+  { flags: '--no-authentication', text: 'do not send a user and a password' },
   {
     flags: '-o, --output <format>',
     text: 'human, json or yaml (default: human)',

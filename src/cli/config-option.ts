@@ -115,10 +115,15 @@ export interface UpdateOptions extends ConfigOptions {
   readonly dryRun?: boolean
 }
 
-/** The requested changes. Throws UsageError if there are none. */
-export function configChanges(options: UpdateOptions): { changes: ConfigUpdates; origins: PropertyOrigins } {
+/** The requested changes, and those that `more` derives from them. Throws UsageError if there are none. */
+export function configChanges(
+  options: UpdateOptions,
+  more: (given: ReadonlyMap<string, string>) => ReadonlyMap<string, string> = () => new Map(),
+): { changes: ConfigUpdates; origins: PropertyOrigins } {
   const { configs, origins } = readConfigOptions(options)
-  const reset = (options.reset ?? []).map(name => ALIASES.get(name) ?? name)
+  const derived = more(configs)
+  for (const [name, value] of derived) configs.set(name, value)
+  const reset = (options.reset ?? []).map(name => ALIASES.get(name) ?? name).filter(name => !derived.has(name))
   if (configs.size + reset.length === 0) throw new UsageError('specify --config, --config-file or --reset')
   const both = reset.find(name => configs.has(name))
   if (both !== undefined) throw new Error(`"${both}" cannot be both set and reset`)

@@ -1,18 +1,26 @@
-/** Where the node is and who logs in: flag, then environment, then ~/.config/lockstep/config.yaml, then the default. */
+/** Finds the node and the credentials for it, in the options, a saved context, the environment and config.yaml. */
 
-import { homedir } from 'node:os'
-import { join } from 'node:path'
 import { type Endpoint, URL_SEPARATOR } from '../admin/rest-client.ts'
 import { nearestKey } from '../core/config-rows.ts'
 import { messageOf } from '../core/errors.ts'
 import { readUserTextSync } from '../core/user-file.ts'
 import { readArgumentFile } from './argument-file.ts'
+import {
+  configPath,
+  type EndpointSettings,
+  loadContextFile,
+  loadContexts,
+  PASSWORD_REFERENCE,
+  requireContext,
+} from './saved-contexts.ts'
 import { UsageError } from './usage-error.ts'
 
 const DEFAULT_URL = 'http://127.0.0.1:8090'
+const FILE_KEYS = ['url', 'user', 'password', 'ca', 'client_cert', 'client_key'] as const
 
 /** Values of the options of all commands. */
 export interface EndpointFlags {
+  readonly context?: string
   readonly url?: string
   readonly certificateAuthorityPath?: string
   readonly clientCertPath?: string
@@ -23,20 +31,48 @@ export interface EndpointFlags {
 
 /** Throws UsageError for a URL or a file that cannot be understood. */
 export async function resolveEndpoint(flags: EndpointFlags, env: NodeJS.ProcessEnv): Promise<Endpoint> {
-  const file = await readConfigFile(env)
-  const text = flags.url ?? env['LOCKSTEP_URL'] ?? file.url ?? DEFAULT_URL
+  const settings = (await chosenContext(flags, env)) ?? (await ambientSettings(env))
   return {
-    url: text.split(URL_SEPARATOR).map(parseUrl).join(','),
+    url: parseUrls(flags.url ?? settings.url ?? DEFAULT_URL),
+    cluster: settings.cluster,
     ...(flags.authentication === false
       ? { user: undefined, password: undefined }
-      : { user: env['LOCKSTEP_USER'] ?? file.user, password: env['LOCKSTEP_PASSWORD'] ?? file.password }),
+      : { user: settings.user, password: settings.password }),
     certificates: {
-      ca: pemOf(flags.certificateAuthorityPath ?? env['LOCKSTEP_CA'] ?? file.ca),
-      cert: pemOf(flags.clientCertPath ?? env['LOCKSTEP_CLIENT_CERT'] ?? file.client_cert),
-      key: pemOf(flags.clientKeyPath ?? env['LOCKSTEP_CLIENT_KEY'] ?? file.client_key),
+      ca: pemOf(flags.certificateAuthorityPath ?? settings.ca),
+      cert: pemOf(flags.clientCertPath ?? settings.client_cert),
+      key: pemOf(flags.clientKeyPath ?? settings.client_key),
     },
   }
 }
+
+/** The current context does not apply to another URL, which would receive its password. */
+async function chosenContext(flags: EndpointFlags, env: NodeJS.ProcessEnv): Promise<EndpointSettings | undefined> {
+  const named = flags.context ?? (flags.url === undefined ? env['LOCKSTEP_CONTEXT'] || undefined : undefined)
+  if (named === undefined && (flags.url ?? env['LOCKSTEP_URL']) !== undefined) return undefined
+  const saved = named?.includes('/') ? await loadContextFile(named) : await loadContexts(env)
+  const name = named ?? saved.current
+  if (name === undefined) return undefined
+  const settings = requireContext(saved, name)
+  const [reference, variable, path = '', key] = PASSWORD_REFERENCE.exec(settings.password ?? '') ?? []
+  if (reference === undefined || flags.authentication === false) return settings
+  const password = variable === undefined ? await valueIn(readArgumentFile(path), key) : env[variable]
+  if (!password) throw new UsageError(`the password of context "${name}" is ${reference}, which is not set`)
+  return { ...settings, password }
+}
+
+async function valueIn(text: string, key: string | undefined): Promise<string | undefined> {
+  if (key === undefined) return text.replace(/\r?\n$/, '')
+  const { parseProperties } = await import('../core/properties.ts')
+  return parseProperties(text).findLast(({ name }) => name === key)?.value
+}
+
+async function ambientSettings(env: NodeJS.ProcessEnv): Promise<EndpointSettings> {
+  const file = await readConfigFile(env)
+  return Object.fromEntries(FILE_KEYS.map(key => [key, env[`LOCKSTEP_${key.toUpperCase()}`] ?? file[key]]))
+}
+
+export const parseUrls = (text: string): string => text.split(URL_SEPARATOR).map(parseUrl).join(',')
 
 function parseUrl(text: string): string {
   let url: URL
@@ -50,21 +86,11 @@ function parseUrl(text: string): string {
   return url.href.replace(/\/+$/, '')
 }
 
-interface ConfigFile {
-  readonly url?: string
-  readonly user?: string
-  readonly password?: string
-  /** Paths of PEM files. */
-  readonly ca?: string
-  readonly client_cert?: string
-  readonly client_key?: string
-}
-
 const pemOf = (path: string | undefined): string | undefined =>
   path === undefined ? undefined : readArgumentFile(path)
 
-async function readConfigFile(env: NodeJS.ProcessEnv): Promise<ConfigFile> {
-  const path = join(env['XDG_CONFIG_HOME'] ?? join(env['HOME'] ?? homedir(), '.config'), 'lockstep', 'config.yaml')
+async function readConfigFile(env: NodeJS.ProcessEnv): Promise<EndpointSettings> {
+  const path = configPath(env, 'config.yaml')
   let text: string
   try {
     text = readUserTextSync(path)
@@ -81,7 +107,7 @@ async function readConfigFile(env: NodeJS.ProcessEnv): Promise<ConfigFile> {
   if (typeof parsed !== 'object') throw new UsageError(`${path} must have lines such as "url: ${DEFAULT_URL}"`)
   const entries = Object.entries({ ...parsed })
   const misspelt = entries.flatMap(([key]) => {
-    const nearest = nearestKey(key.toLowerCase(), ['url', 'user', 'password', 'ca', 'client_cert', 'client_key'])
+    const nearest = nearestKey(key.toLowerCase(), FILE_KEYS)
     return nearest === undefined || nearest === key
       ? []
       : `${path}: unknown key ${JSON.stringify(key)}; did you mean "${nearest}"?`

@@ -42,7 +42,7 @@ export function failureText(error: unknown): string {
 }
 
 const UNREACHABLE_HINT =
-  'select another node with --url or LOCKSTEP_URL, or start one with `lockstep server`. ' +
+  'select another node with --context, --url or LOCKSTEP_URL, or start one with `lockstep server`. ' +
   'If no node of a joined cluster can run, `lockstep kill-switch` makes its mirror topics writable'
 
 /** REST parameters that the node's errors name, and the flags that set them. */

@@ -43,3 +43,24 @@ test('a pipe gets the released columns and whole names', async () => {
     ],
   )
 })
+
+test('20 mirrors with long names, a prefix and forwarded traffic take at most two lines each', async t => {
+  const before = engine.mirrors
+  t.after(() => (engine.mirrors = before))
+  const traffic = { directRecordsPerSecond: 1200, forwardedRecordsPerSecond: 3, directQuietMs: 0 }
+  const lagging = { level: 'DEGRADED', reasons: [{ ...reason, code: 'LAGGING', level: 'DEGRADED' }] } as const
+  for (const more of [{}, { traffic }, { sourceTopicName: 'payments-changelog' }]) {
+    engine.mirrors = Array.from({ length: 20 }, (_, index) =>
+      fakeMirror(`shop.latam.payments-changelog.v${index}`, {
+        ...more,
+        lagMax: index * 123_456,
+        lagMs: index * 15_410,
+        stateTimeMs: index * 1e9,
+        numPartitions: index,
+        ...(index % 2 === 0 && { health: lagging }),
+      }),
+    )
+    const { out } = await lockstepAt(url, ['mirror', 'list'], { columns: 80 })
+    ok(out.split('\n').length <= 2 * 20 + 6, out)
+  }
+})

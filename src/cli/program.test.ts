@@ -273,7 +273,7 @@ test('mirrors show their direct and forwarded traffic, and an unknown or rare on
   ]
   const print = async (text: string) => (await lockstep(engine, `${text} --link west`.split(' '))).out
   match(await print('mirror list'), /orders .* 0\.0167\/s\W+1,200\/s.*\n.*clicks .* unknown\W+unknown/)
-  match(await print('mirror describe orders'), /source: 0\.0167\/s\. Forwarded: 1,200\/s.*at\sleast\s42\.0\ss/s)
+  match(await print('mirror describe orders'), /source: 0\.0167\/s\. Forwarded: 1,200\/s.*at\sleast\s42\ss/s)
   const rows = JSON.parse(await print('mirror list -o json')) as { direct_records_per_second: unknown }[]
   deepStrictEqual(
     rows.map(row => row.direct_records_per_second),

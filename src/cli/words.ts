@@ -1,4 +1,5 @@
 /** Numbers in sentences and tables for people. Called by the commands. */
+import { durationText } from '../core/duration-text.ts'
 import { catchUpText } from '../rest/schemas/catch-up-text.ts'
 import type { CatchUp } from '../rest/schemas/lag.ts'
 
@@ -19,22 +20,9 @@ export function byteText(bytes: number): string {
   return `${value.toFixed(digits)} ${UNITS[unit]}`
 }
 
-/** A length of time with one or two units: "350 ms", "12.4 s", "3m 20s", "2h 5m", "4d 3h". */
-export function timeText(ms: number): string {
-  if (ms < 1000) return `${Math.round(ms)} ms`
-  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`
-  const [minutes, hours, days] = [ms / 60_000, ms / 3_600_000, ms / 86_400_000].map(Math.floor) as [
-    number,
-    number,
-    number,
-  ]
-  if (hours === 0) return `${minutes}m ${Math.floor(ms / 1000) % 60}s`
-  return days === 0 ? `${hours}h ${minutes % 60}m` : `${days}d ${hours % 24}h`
-}
-
-/** "75%, 3m 20s left (1,000 of 4,000 records remaining)". */
+/** "75%, 3 min 20 s left (1,000 of 4,000 records remaining)". */
 export const catchUpDetails = (catchUp: CatchUp): string =>
-  `${catchUpText(catchUp, timeText)} (${grouped(catchUp.lag)} of ${counted(catchUp.peak_lag, 'record')} remaining)`
+  `${catchUpText(catchUp, durationText)} (${grouped(catchUp.lag)} of ${counted(catchUp.peak_lag, 'record')} remaining)`
 
 /** Date and time in UTC, to the second: "2026-11-30 06:39:20". */
 export const dateText = (ms: number): string => new Date(ms).toISOString().slice(0, 19).replace('T', ' ')

@@ -1,6 +1,7 @@
 /** The link engine: replays the state topic, runs operations and serves views. The node creates it for REST. */
 
 import type { Clock } from '../core/clock.ts'
+import type { Finding } from '../core/findings.ts'
 import type { Logger } from '../core/logger.ts'
 import type { MirrorAction } from '../core/mirror-actions.ts'
 import type { Random } from '../core/random.ts'
@@ -21,6 +22,7 @@ import { preflightLink } from './operations/links/check-link.ts'
 import { type CreateLinkOptions, createLink } from './operations/links/create-link.ts'
 import { deleteLink } from './operations/links/delete-link.ts'
 import { checkDefinition, definitionOf } from './operations/links/link-definition.ts'
+import { moveGroup } from './operations/links/move-group.ts'
 import { resetSecretKey } from './operations/links/reset-secret-key.ts'
 import { runTask } from './operations/links/run-task.ts'
 import { sourceTopics } from './operations/links/source-topics.ts'
@@ -213,7 +215,7 @@ export class Engine implements api.LinkEngine {
     return this.#operate(context => createLink(context, request, options))
   }
 
-  async preflightLink(request: api.CreateLinkRequest): Promise<api.LinkCheck[]> {
+  async preflightLink(request: api.CreateLinkRequest): Promise<Finding[]> {
     return this.#operate(context => preflightLink(context, request))
   }
 
@@ -306,6 +308,10 @@ export class Engine implements api.LinkEngine {
 
   async adoptGroup(link: string, group: string): Promise<number> {
     return this.#operate(context => adoptGroup(context, link, group))
+  }
+
+  async moveGroup(link: string, group: string): Promise<api.MovedGroup> {
+    return this.#operate(context => moveGroup(context, link, group))
   }
 
   listOwnedAcls(link: string): api.OwnedAclView[] {

@@ -2,9 +2,10 @@
  * Words for a refusal that a right would have prevented: which right, on what, and how it is granted. Whoever asks
  * other brokers or controllers in this node's name uses it.
  */
+import { operationWord } from '../core/shell-words.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import type { ApiError } from './api-error.ts'
-import type { AclAction, AclOperationName, AclResourceName } from './authorizer.ts'
+import type { AclAction, AclResourceName } from './authorizer.ts'
 
 /** CLUSTER needs no name. */
 export interface NeededPermission extends Omit<AclAction, 'name'> {
@@ -41,16 +42,10 @@ export function missingPermission({ operation, resource, name }: NeededPermissio
   const option = `${RESOURCE_OPTIONS[resource]}${resource === 'CLUSTER' ? '' : ` ${name}`}`
   return (
     `the principal of this node lacks ${operation} on ${what}; grant it with kafka-acls --add --allow-principal ` +
-    `User:<this node> --operation ${camelCase(operation)} ${option}`
+    `User:<this node> --operation ${operationWord(operation)} ${option}`
   )
 }
 
 /** The error with such a sentence where a right is missing, and as it is otherwise. */
 export const explained = <E extends ApiError>(error: E, permission: NeededPermission): E =>
   isRefusal(error.errorCode) ? { ...error, errorMessage: missingPermission(permission) } : error
-
-const camelCase = (operation: AclOperationName): string =>
-  operation
-    .split('_')
-    .map(word => `${word[0]}${word.slice(1).toLowerCase()}`)
-    .join('')

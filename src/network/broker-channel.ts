@@ -5,6 +5,7 @@
 
 import type { Duplex } from 'node:stream'
 import type { Deadline } from '../core/deadline.ts'
+import { durationText } from '../core/duration-text.ts'
 import { messageOf } from '../core/errors.ts'
 import { apiOf } from '../protocol/api-registry.ts'
 import { RequestHeader } from '../protocol/messages/header.ts'
@@ -137,7 +138,7 @@ export class BrokerChannel {
         }
       }
       const id = this.#pending.add({ label, succeed, fail: reject }, timeoutMs, () =>
-        this.#fail('timeout', `no response to ${label} in ${timeoutMs} ms`),
+        this.#fail('timeout', `no response to ${label} in ${durationText(timeoutMs)}`),
       )
       if (signal) this.#abandonOnAbort(promise, { id, signal, reject })
       const header = { requestApiKey: apiKey, requestApiVersion: version, correlationId: id, clientId: this.#clientId }

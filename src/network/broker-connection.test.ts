@@ -185,7 +185,7 @@ test('a request without an answer closes the connection and fails what waits beh
   const responses = [
     connection.send(MetadataApi, { topics: [] }),
     connection.send(MetadataApi, { topics: [] }, { timeoutMs: 5000 }),
-  ].map(response => assert.rejects(response, kind('timeout', /no response to Metadata version 13 in 1000 ms/)))
+  ].map(response => assert.rejects(response, kind('timeout', /no response to Metadata version 13 in 1 s/)))
   await clock.advance(1000)
   await Promise.all(responses)
   assert.equal(connection.isOpen, false)

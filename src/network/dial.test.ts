@@ -52,7 +52,7 @@ test('a name server that never answers runs into the connect timeout', async () 
   const never = () => new Promise<string[]>(() => {})
   const attempt = assert.rejects(
     BrokerConnection.connect(options(1, { host: 'slow.example', dnsLookup: never, clock })),
-    kind('timeout', /resolving slow\.example took longer than 5000 ms/),
+    kind('timeout', /resolving slow\.example took longer than 5 s/),
   )
   await clock.advance(5000)
   await attempt
@@ -64,7 +64,7 @@ test('a broker that accepts and says nothing runs into the request timeout', asy
   const port = await startRaw(t, () => requested.resolve())
   const attempt = assert.rejects(
     BrokerConnection.connect(options(port, { clock })),
-    kind('timeout', /no response to ApiVersions version 4 in 5000 ms/),
+    kind('timeout', /no response to ApiVersions version 4 in 5 s/),
   )
   await requested.promise
   await clock.advance(5000)

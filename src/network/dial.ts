@@ -5,6 +5,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { ADDRESS_ATTEMPT_MS } from '../core/address-attempt.ts'
 import { type Clock, sleep } from '../core/clock.ts'
+import { durationText } from '../core/duration-text.ts'
 import { messageOf } from '../core/errors.ts'
 import { ConnectionError } from './connection-error.ts'
 import { type ClientTls, connectTls, describeTlsError } from './tls/client-tls.ts'
@@ -78,7 +79,7 @@ async function resolveHost(options: DialOptions): Promise<readonly string[]> {
   )
   const response = await inTime(found, options, options.connectTimeoutMs)
   if (response === undefined)
-    throw new ConnectionError('timeout', `resolving ${host} took longer than ${options.connectTimeoutMs} ms`)
+    throw new ConnectionError('timeout', `resolving ${host} took longer than ${durationText(options.connectTimeoutMs)}`)
   if (response instanceof ConnectionError) throw response
   return response
 }
@@ -121,7 +122,7 @@ async function dialAddress(options: DialOptions, address: string, allowanceMs: (
       response = await inTime(outcome, options, handshakeMs)
     }
     if (response === undefined)
-      throw new ConnectionError('timeout', `${address} did not respond in ${Math.round(timeoutMs)} ms`)
+      throw new ConnectionError('timeout', `${address} did not respond in ${durationText(timeoutMs)}`)
     if (response instanceof ConnectionError) throw response
     return response
   } catch (error) {

@@ -1,6 +1,7 @@
 /** `lockstep server`: reads the configuration, starts a node and runs it until a signal; called by bin/lockstep. */
 
 import { messageOf, OperationalError } from '../core/errors.ts'
+import { CONFIGURATION, type Finding, messagesOf } from '../core/findings.ts'
 import { LoggerLevels } from '../core/logger-levels.ts'
 import { printableLine, printableText } from '../core/printable.ts'
 import { type PropertyOrigins, withOrigins } from '../core/property-origins.ts'
@@ -12,7 +13,7 @@ import { keptAlive } from './kept-alive.ts'
 import { type LoadedSettings, loadSettings } from './load-settings.ts'
 import { startNode } from './node.ts'
 import { nodeLogger } from './node-logger.ts'
-import { type NodeSettings, readPropertiesFile } from './settings.ts'
+import { readPropertiesFile } from './settings.ts'
 import { SettingsError } from './settings-error.ts'
 import { startupFileProblems } from './startup-files.ts'
 import { isDiskFull } from './storage-health.ts'
@@ -98,44 +99,31 @@ function refuse(problems: readonly string[], origins: PropertyOrigins): number {
   return 2
 }
 
-async function check({ settings, redact }: LoadedSettings): Promise<number> {
-  if (settings.client) {
-    const report = await checkDestination(settings, settings.client)
-    const problems = report.problems.map(redact)
-    return printReport(settings, { ...report, problems }, 'The destination can be used in client mode.')
-  }
+async function check(loaded: LoadedSettings): Promise<number> {
+  const { settings } = loaded
+  if (settings.client)
+    return printReport(
+      loaded,
+      await checkDestination(settings, settings.client),
+      'The destination can be used in client mode.',
+    )
   if (await isDiskFull(settings.dataDirectory)) {
     print(process.stderr, `Error: the data directory ${settings.dataDirectory} cannot be written: its disk is full\n`)
     return 1
   }
-  if (!settings.joined) return printCheckResult(settings.warnings)
-  return printReport(settings, await checkCluster(settings, settings.joined), 'The cluster can be joined.')
-}
-
-interface CheckReport {
-  readonly facts: readonly string[]
-  readonly warnings: readonly string[]
-  readonly problems: readonly string[]
-  readonly isInvalid?: boolean
+  if (!settings.joined) return printReport(loaded, [], 'The configuration is valid.')
+  return printReport(loaded, await checkCluster(settings, settings.joined), 'The cluster can be joined.')
 }
 
 /** Returns exit code 1 if the cluster cannot be used as it is, and 2 where a start exits with 2. */
-function printReport(
-  settings: NodeSettings,
-  { facts, warnings, problems, isInvalid }: CheckReport,
-  verdict: string,
-): number {
-  for (const fact of facts) print(process.stdout, `${fact}\n`)
-  for (const warning of [...settings.warnings, ...warnings]) print(process.stderr, `Warning: ${warning}\n`)
-  for (const problem of problems) print(process.stderr, `Error: ${problem}\n`)
-  if (problems.length > 0) return isInvalid ? 2 : 1
+function printReport({ settings, redact }: LoadedSettings, findings: readonly Finding[], verdict: string): number {
+  for (const fact of messagesOf(findings, 'INFO')) print(process.stdout, `${fact}\n`)
+  for (const warning of [...settings.warnings, ...messagesOf(findings, 'WARNING')])
+    print(process.stderr, `Warning: ${warning}\n`)
+  const problems = messagesOf(findings, 'FAILED')
+  for (const problem of problems) print(process.stderr, `Error: ${settings.client ? redact(problem) : problem}\n`)
+  if (problems.length > 0) return findings.some(({ subject }) => subject === CONFIGURATION) ? 2 : 1
   print(process.stdout, `${verdict}\n`)
-  return 0
-}
-
-function printCheckResult(warnings: readonly string[]): number {
-  for (const warning of warnings) print(process.stderr, `Warning: ${warning}\n`)
-  print(process.stdout, 'The configuration is valid.\n')
   return 0
 }
 

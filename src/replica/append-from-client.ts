@@ -1,5 +1,7 @@
 /** Appends a client's records to one partition, and waits as `acks` requires. */
+
 import type { Clock } from '../core/clock.ts'
+import { durationText } from '../core/duration-text.ts'
 import { isTransactional } from '../protocol/batches/batch-header.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { ClientAppendError, MalformedAppend, type RecordError } from './client-append-error.ts'
@@ -154,7 +156,7 @@ async function acknowledge(
     throw partition.unavailable ?? new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${partition.name} moved`)
   throw new ClientAppendError(
     ErrorCode.REQUEST_TIMED_OUT,
-    partition.commitBlocker ?? `${partition.name}: not replicated in ${wait.request.timeoutMs} ms`,
+    partition.commitBlocker ?? `${partition.name}: not replicated in ${durationText(wait.request.timeoutMs)}`,
   )
 }
 

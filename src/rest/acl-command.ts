@@ -1,4 +1,5 @@
 /** Builds the `kafka-acls` command that applies a withheld ACL change by hand. Used by the route of a link's ACLs. */
+import { operationWord, shellWord } from '../core/shell-words.ts'
 import type { WithheldAclChangeView } from '../link/index.ts'
 
 export function aclCommand({ change, acl }: Pick<WithheldAclChangeView, 'change' | 'acl'>): string {
@@ -8,15 +9,9 @@ export function aclCommand({ change, acl }: Pick<WithheldAclChangeView, 'change'
     ...['kafka-acls', '--bootstrap-server', 'DESTINATION:9092'],
     ...(change === 'CREATE' ? ['--add'] : ['--remove', '--force']),
     ...[`--${permission}-principal`, acl.principal, `--${permission}-host`, acl.host],
-    ...['--operation', pascalCase(acl.operation)],
+    ...['--operation', operationWord(acl.operation)],
     ...(acl.resourceType === 'CLUSTER' ? [resource] : [resource, acl.resourceName]),
     ...(acl.patternType === 'PREFIXED' ? ['--resource-pattern-type', 'prefixed'] : []),
   ]
   return words.map(shellWord).join(' ')
 }
-
-const pascalCase = (name: string): string =>
-  name.toLowerCase().replace(/(?:^|_)(.)/g, (_, letter: string) => letter.toUpperCase())
-
-/** Principals and group ids come from the source and can contain any character. */
-const shellWord = (word: string): string => (/^[\w:./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)

@@ -140,7 +140,7 @@ test('an overloaded registry and a closed connection are retried a few times', a
 test('a response that stalls or is too large ends the request, as does the signal', async t => {
   const { registry, time, get } = await fixture(t)
   registry.intercept = (_, response) => !!response.writeHead(200).write('[', () => setImmediate(time.timeOut))
-  await rejects(get(), { failure: 'unavailable', message: /no response within 30000 ms/ })
+  await rejects(get(), { failure: 'unavailable', message: /no response within 30 s/ })
   registry.intercept = (_, response) => !!response.end(Buffer.alloc(33 * 1024 * 1024))
   await rejects(get(), { failure: 'rejected', message: /larger than 32 MiB/ })
   const stopping = new AbortController()

@@ -1,7 +1,9 @@
 /** JSON requests to one schema registry, with a rate limit, timeouts and retries. Redirects are not followed. */
+
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { type Clock, sleep } from '../core/clock.ts'
+import { durationText } from '../core/duration-text.ts'
 import { messageOf } from '../core/errors.ts'
 import { printableLine } from '../core/printable.ts'
 import {
@@ -165,7 +167,7 @@ export class RegistryHttp {
       return { status, retryAfter: headers['retry-after'], body: await this.#readJson(response) }
     } catch (error) {
       request.destroy()
-      throw timeout.signal.aborted ? new Error(`no response within ${requestTimeoutMs} ms`) : error
+      throw timeout.signal.aborted ? new Error(`no response within ${durationText(requestTimeoutMs)}`) : error
     } finally {
       timer.cancel()
     }

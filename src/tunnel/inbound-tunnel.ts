@@ -1,8 +1,10 @@
 /** The destination's end of a tunnel on one node: the connected source-side nodes, and dialling through them. */
+
 import { randomUUID } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import { createWebSocketStream, type WebSocket } from 'ws'
 import type { Clock } from '../core/clock.ts'
+import { durationText } from '../core/duration-text.ts'
 import { printableLine } from '../core/printable.ts'
 import { INBOUND_BOOTSTRAP, SourceError, type TunnelOwner } from '../link/ports/index.ts'
 import type { DialOptions } from '../network/dial.ts'
@@ -123,7 +125,7 @@ function requestConnection({ channel, dials }: Relay, options: DialOptions): Pro
       signal?.removeEventListener('abort', giveUp)
       resolve(result)
     }
-    const giveUp = (): void => settle(`no broker connection was opened in ${connectTimeoutMs} ms`)
+    const giveUp = (): void => settle(`no broker connection was opened in ${durationText(connectTimeoutMs)}`)
     const timer = clock.after(connectTimeoutMs, giveUp)
     signal?.addEventListener('abort', giveUp)
     dials.set(ticket, settle)

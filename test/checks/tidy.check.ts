@@ -42,6 +42,17 @@ const LAYERS: Record<string, readonly string[]> = {
     'destination',
   ],
   migration: ['core', 'protocol', 'client', 'metadata', 'link', 'destination', 'kill-switch'],
+  plan: [
+    'core',
+    'protocol',
+    'client',
+    'metadata',
+    'link',
+    'source',
+    'destination/client',
+    'kill-switch/host-cluster.ts',
+    'node/client',
+  ],
   ui: ['core/listed.ts', 'core/mirror-actions.ts', 'rest/schemas'],
   node: [
     'core',
@@ -62,7 +73,18 @@ const LAYERS: Record<string, readonly string[]> = {
     'rest',
     'kill-switch/host-cluster.ts',
   ],
-  bin: ['core', 'node', 'cli', 'admin', 'demo', 'kill-switch', 'migration', 'link/ports/acl-names.ts'],
+  bin: [
+    'core',
+    'node',
+    'cli',
+    'admin',
+    'demo',
+    'kill-switch',
+    'migration',
+    'plan',
+    'link/ports/acl-names.ts',
+    'link/config/topic-rules.ts',
+  ],
 }
 
 /** The folders of src/link, one layer per row. A folder may import only those before it, and that includes types. */

@@ -77,7 +77,7 @@ test('a support file selects the suites that import it, unless a suite of every 
 })
 
 test('an edited suite runs in full', () => {
-  for (const name of ['failover/joined-failover', 'joined/joined-outages'])
+  for (const name of ['failover/migration', 'joined/joined-outages'])
     deepStrictEqual(suitesOfChange([fileOf(name)]).chosen, [{ name }])
 })
 

@@ -1,6 +1,8 @@
 /** Decides what becomes of a client's batch for a mirror whose link forwards. The Produce handler calls it. */
+
 import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { ForwardingRoute, OpenRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
@@ -282,7 +284,7 @@ export class ForwardedProduce {
     const late = this.#lateMirrors.get(partition)
     const isLate = late !== undefined && nowMs < late.untilMs && partition.highWatermark < late.endOffset
     const lagMs = Math.max(route.lagMs(index) ?? 0, isLate ? nowMs - late.sinceMs : 0)
-    if (lagMs > 0 && lagMs >= waitMs) return `the mirror ${partition.name} lags by ${Math.round(lagMs)} ms`
+    if (lagMs > 0 && lagMs >= waitMs) return `the mirror ${partition.name} lags by ${durationText(lagMs)}`
     return partition.commitBlocker
   }
 

@@ -1,13 +1,14 @@
 /**
  * `lockstep events`: follows what happens, a line for each event, and goes on where it was when the node comes back.
  */
+import { durationText } from '../../core/duration-text.ts'
 import type { LinkEngineEvent } from '../../rest/schemas/events.ts'
 import type { CommandAction } from '../command-row.ts'
 import type { CommandContext } from '../context.ts'
 import { wholeNumber } from '../number-option.ts'
 import { paint } from '../output.ts'
 import { UsageError } from '../usage-error.ts'
-import { counted, dateText, grouped, timeText } from '../words.ts'
+import { counted, dateText, grouped } from '../words.ts'
 
 interface Options {
   readonly link?: string
@@ -77,7 +78,7 @@ function factsOf(event: LinkEngineEvent, painted: (text: string) => string): str
       return [event.link_name, event.message]
     case 'lag': {
       const lag = event.max_lag === null ? 'lag unknown' : `lag ${grouped(event.max_lag)}`
-      const time = event.max_lag_ms === null ? '' : timeText(event.max_lag_ms)
+      const time = event.max_lag_ms === null ? '' : durationText(event.max_lag_ms)
       return [event.link_name, lag, time, counted(event.topics.length, 'topic')]
     }
     case 'missed':

@@ -20,6 +20,15 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
     load: async () => (await import('../commands/group/adopt.ts')).adoptGroup,
   },
   {
+    path: 'group move',
+    text: 'wait until a group has stopped at the source, sync its last offsets and exclude it from the sync',
+    argument: '<group>',
+    completes: ['groups'],
+    options: [link('the link'), { flags: '--timeout <time>', text: 'how long to wait (default: 2m)' }],
+    examples: ['group move billing --link west'],
+    load: async () => (await import('../commands/group/move.ts')).moveGroup,
+  },
+  {
     path: 'consumer-group list',
     text: 'list the consumer groups of this cluster',
     load: async () => (await import('../commands/consumer-group/list.ts')).listConsumerGroups,

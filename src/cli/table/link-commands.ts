@@ -1,6 +1,6 @@
 /** Rows of `lockstep link ...`. */
 import type { CommandRow, OptionRow } from '../command-row.ts'
-import { CONFIG_FILE, config, DRY_RUN, FORCE, RESET } from './options.ts'
+import { CONFIG_FILE, config, DRY_RUN, FORCE, RESET, SELECTION } from './options.ts'
 
 const END = { source: 'the source cluster', destination: 'the destination cluster', remote: 'the remote cluster' }
 
@@ -18,6 +18,11 @@ const ENDS: readonly OptionRow[] = [
   { flags: '--local-api-secret <secret>', text: 'password of that user' },
 ]
 
+const SYNCS: readonly OptionRow[] = [
+  ...SELECTION,
+  { flags: '--sync-acls', text: 'sync all ACLs, or those of acl.filters' },
+]
+
 const FILTER_FILES: readonly OptionRow[] = [
   { flags: '--topic-filters-json-file <file>', text: 'read the topic filters for auto-creation from a JSON file' },
   { flags: '--consumer-group-filters-json-file <file>', text: 'read consumer.offset.group.filters from a JSON file' },
@@ -25,10 +30,10 @@ const FILTER_FILES: readonly OptionRow[] = [
 ].map(option => ({ ...option, completes: 'files' }))
 
 const UPDATE: Omit<CommandRow, 'path'> = {
-  text: 'change the properties of a link; its mirrors keep their position',
+  text: 'change the properties of a link, or add to its filters; its mirrors keep their position',
   argument: '<link>',
   completes: ['links'],
-  options: [config('properties to set'), CONFIG_FILE, ...FILTER_FILES, RESET, DRY_RUN],
+  options: [...SYNCS, config('properties to set'), CONFIG_FILE, ...FILTER_FILES, RESET, DRY_RUN],
   load: async () => (await import('../commands/link/configuration/update.ts')).updateLinkConfiguration,
 }
 
@@ -39,6 +44,7 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     argument: '<link>',
     options: [
       ...ENDS,
+      ...SYNCS,
       config('link properties'),
       CONFIG_FILE,
       ...FILTER_FILES,
@@ -48,6 +54,7 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     examples: [
       'link create west --source-bootstrap-server west-1:9092,west-2:9092',
       'link create west --source-bootstrap-server west:9092 --dry-run',
+      "link create west --source-bootstrap-server w:9092 --topics 'shop.*'",
     ],
     load: async () => (await import('../commands/link/create.ts')).createLink,
   },
@@ -66,7 +73,11 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     examples: ['link describe west'],
     load: async () => (await import('../commands/link/describe.ts')).describeLink,
   },
-  { path: 'link update', ...UPDATE, examples: ['link update west --config consumer.offset.sync.ms=5000'] },
+  {
+    path: 'link update',
+    ...UPDATE,
+    examples: ['link update west --config consumer.offset.sync.ms=5000', 'link update west --exclude-topics clicks'],
+  },
   {
     path: 'link delete',
     text: 'delete links; refused while a mirror is not STOPPED',
@@ -84,7 +95,7 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     path: 'link preflight',
     text: 'run the checks of link creation and show each result',
     argument: '[link]',
-    options: [...ENDS, config('link properties'), CONFIG_FILE, ...FILTER_FILES],
+    options: [...ENDS, ...SYNCS, config('link properties'), CONFIG_FILE, ...FILTER_FILES],
     examples: ['link preflight west --source-bootstrap-server west-1:9092'],
     load: async () => (await import('../commands/link/preflight.ts')).preflightLink,
   },

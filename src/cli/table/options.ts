@@ -31,3 +31,17 @@ export const RESET: OptionRow = {
 export const link = (text: string): OptionRow => ({ flags: '--link <name>', text, required: true, completes: 'links' })
 /** The link that is meant, which may be left out. */
 export const maybeLink = (text: string): OptionRow => ({ flags: '--link <name>', text, completes: 'links' })
+
+const names = (flag: string, text: string): OptionRow => ({
+  flags: `--${flag} <name,...>`,
+  text: `${text}; repeatable`,
+  repeatable: true,
+})
+
+/** Options that select topics and groups without JSON. */
+export const SELECTION: readonly OptionRow[] = [
+  names('topics', "mirror these topics automatically: names, prefixes such as 'shop.*', or '*'"),
+  names('exclude-topics', 'do not mirror these topics automatically'),
+  names('groups', 'sync the offsets of these groups, written as for --topics'),
+  names('exclude-groups', 'do not sync these groups'),
+]

@@ -1,8 +1,9 @@
 /** The picture of `lockstep top`, line by line. Pure; called by the command. */
+import { durationText } from '../../core/duration-text.ts'
 import { catchUpText } from '../../rest/schemas/catch-up-text.ts'
 import { shortNames } from '../short-names.ts'
 import { displayWidth, padEnd, padStart, truncateText } from '../text-width.ts'
-import { byteText, counted, grouped, timeText } from '../words.ts'
+import { byteText, counted, grouped } from '../words.ts'
 import { shownStatus, sortedRows, type TopRow } from './top-rows.ts'
 import { KEYS, type TopView } from './top-view.ts'
 
@@ -50,13 +51,13 @@ const PARTITIONS: TopColumn = { heading: 'PARTS', text: row => String(row.partit
 const METRIC_COLUMNS: readonly TopColumn[] = [
   { heading: 'STATUS', text: shownStatus, isText: true, dispensable: 0 },
   { heading: 'LAG', text: row => (row.lag === null ? '?' : grouped(row.lag)), dispensable: 0 },
-  { heading: 'TIME', text: row => (row.lagMs === null ? '?' : timeText(row.lagMs)), dispensable: 2 },
+  { heading: 'TIME', text: row => (row.lagMs === null ? '?' : durationText(row.lagMs)), dispensable: 2 },
   { heading: 'RECORDS/S', text: row => rateText(row.recordsPerSecond, grouped), dispensable: 4 },
   { heading: 'BYTES/S', text: row => rateText(row.bytesPerSecond, byteText), dispensable: 0 },
 ]
 const CATCH_UP: TopColumn = {
   heading: 'CATCH-UP',
-  text: row => (row.catchUp ? catchUpText(row.catchUp, timeText) : ''),
+  text: row => (row.catchUp ? catchUpText(row.catchUp, durationText) : ''),
   isText: true,
   dispensable: 1,
 }

@@ -1,6 +1,8 @@
 /** Applies `default.api.timeout.ms` to a request and its retries, and converts every failure to a SourceError. */
+
 import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { SourceError } from '../../core/source-error.ts'
 import { sourceErrorOf } from '../source-error-of.ts'
 
@@ -20,7 +22,7 @@ export class ApiTimeout {
     const over = new AbortController()
     const cancel = onAbort(signal, () => over.abort(signal?.reason))
     const timer = this.#clock.after(this.#timeoutMs, () => {
-      const message = `no response from the ${this.#remote} in ${this.#timeoutMs} ms (default.api.timeout.ms)`
+      const message = `no response from the ${this.#remote} in ${durationText(this.#timeoutMs)} (default.api.timeout.ms)`
       over.abort(new SourceError('timeout', message))
     })
     try {

@@ -3,6 +3,7 @@
  * `lockstep server --check` tells it.
  */
 
+import { type Finding, finding, findingsOf } from '../../core/findings.ts'
 import { FIRST_ACL_WARNING } from '../../core/first-acl-warning.ts'
 import { AclOperation, type AclOperationName } from '../../metadata/authorizer.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
@@ -11,16 +12,6 @@ import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { DescribeClusterApi } from '../../protocol/messages/60-describe-cluster.ts'
 import { type JoiningBroker, joiningProblems, rackFor } from './broker-registration.ts'
 import type { ControllerRequests } from './controller-requests.ts'
-
-export interface JoiningReport {
-  /** Sentences about what was found. */
-  readonly facts: readonly string[]
-  readonly warnings: readonly string[]
-  /** Each must be mended first. */
-  readonly problems: readonly string[]
-  /** As the controllers tell it; undefined if we may not ask. */
-  readonly clusterId: string | undefined
-}
 
 /** DescribeCluster of the controllers, from version 1 on (KIP-919). */
 const CONTROLLERS = 2
@@ -38,33 +29,35 @@ const CORDON_LEVEL = 30
 /** Coordinators live where these topics' leaders are: made before we join, none of them comes here. */
 const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state']
 
-/** The image is that of the cluster. Rejects as `ControllerRequests.ask`. */
+/** The image is that of the cluster. `clusterId` is undefined if the controllers do not report it. Rejects as `ControllerRequests.ask`. */
 export async function checkJoining(
   controllerRequests: ControllerRequests,
   image: MetadataImage,
   node: Pick<JoiningBroker, 'nodeId' | 'incarnationId' | 'listeners' | 'rack'>,
-): Promise<JoiningReport> {
+): Promise<{ findings: Finding[]; clusterId: string | undefined }> {
   const permissions = await permissionsIn(controllerRequests)
   const level = image.features.get('metadata.version') ?? 0
   const brokers = [...image.brokers.values()].filter(({ id }) => id !== node.nodeId)
-  return {
-    clusterId: permissions.clusterId,
-    facts: [
-      `the active controller is ${image.controllerId}, the metadata was read up to offset ${image.offset}`,
-      `the cluster has ${brokers.length} broker${brokers.length === 1 ? '' : 's'} (${brokers
-        .map(({ id }) => id)
-        .sort((a, b) => a - b)
-        .join(', ')}) and ${image.topics.size} topics, at metadata.version ${level}`,
-      `this node would register as broker ${node.nodeId} in rack ${rackFor(image, node) ?? '(none)'}`,
-    ],
-    warnings: [...permissions.warnings, ...versionWarnings(level), ...placementWarnings(image, level)],
-    problems: [...permissions.problems, ...versionProblems(level), ...joiningProblems(image, node)],
-  }
+  const facts = [
+    `the active controller is ${image.controllerId}, the metadata was read up to offset ${image.offset}`,
+    `the cluster has ${brokers.length} broker${brokers.length === 1 ? '' : 's'} (${brokers
+      .map(({ id }) => id)
+      .sort((a, b) => a - b)
+      .join(', ')}) and ${image.topics.size} topics, at metadata.version ${level}`,
+    `this node would register as broker ${node.nodeId} in rack ${rackFor(image, node) ?? '(none)'}`,
+  ]
+  const findings = [
+    ...findingsOf('INFO', 'cluster', facts),
+    ...permissions.findings,
+    ...findingsOf('WARNING', 'cluster', [...versionWarnings(level), ...placementWarnings(image, level)]),
+    ...findingsOf('FAILED', 'cluster', [...versionProblems(level), ...joiningProblems(image, node)]),
+  ]
+  return { findings, clusterId: permissions.clusterId }
 }
 
 async function permissionsIn(
   controllerRequests: ControllerRequests,
-): Promise<{ clusterId: string | undefined; warnings: string[]; problems: string[] }> {
+): Promise<{ clusterId: string | undefined; findings: Finding[] }> {
   const { response } = await controllerRequests.send(
     DescribeClusterApi,
     { includeClusterAuthorizedOperations: true, endpointType: CONTROLLERS },
@@ -74,25 +67,26 @@ async function permissionsIn(
   if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     return {
       clusterId: undefined,
-      warnings: [],
-      problems: [missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })],
+      findings: [finding('FAILED', 'permissions', missingPermission({ operation: 'ALTER', resource: 'CLUSTER' }))],
     }
   if (errorCode !== ErrorCode.NONE)
-    return { clusterId: undefined, warnings: [`could not check permissions: ${errorName(errorCode)}`], problems: [] }
+    return {
+      clusterId: undefined,
+      findings: [finding('WARNING', 'permissions', `could not check permissions: ${errorName(errorCode)}`)],
+    }
   // No bit at all: our rights could not be told, which needs DESCRIBE.
   const reported = bits > 0
   const lacks = (operation: AclOperationName) => reported && (bits & (1 << AclOperation[operation])) === 0
-  return {
-    clusterId,
-    problems: NEEDED.filter(lacks).map(operation => missingPermission({ operation, resource: 'CLUSTER' })),
-    warnings: [
-      ...(reported ? [] : ['DESCRIBE on the cluster is missing, so other permissions could not be checked']),
-      ...USEFUL.filter(lacks).map(
-        operation => `without ${operation} on the cluster, links need ACLs on the individual topics and groups`,
-      ),
-      ...(USEFUL.some(lacks) ? [FIRST_ACL_WARNING] : []),
-    ],
-  }
+  const problems = NEEDED.filter(lacks).map(operation => missingPermission({ operation, resource: 'CLUSTER' }))
+  const warnings = [
+    ...(reported ? [] : ['DESCRIBE on the cluster is missing, so other permissions could not be checked']),
+    ...USEFUL.filter(lacks).map(
+      operation => `without ${operation} on the cluster, links need ACLs on the individual topics and groups`,
+    ),
+    ...(USEFUL.some(lacks) ? [FIRST_ACL_WARNING] : []),
+  ]
+  const findings = [...findingsOf('FAILED', 'permissions', problems), ...findingsOf('WARNING', 'permissions', warnings)]
+  return { clusterId, findings }
 }
 
 function versionProblems(level: number): string[] {

@@ -2,10 +2,12 @@
  * Waits until the Kafka brokers have applied the removal of a write fence. A broker that is behind on metadata rejects
  * writes with MESSAGE_TOO_LARGE or TOPIC_AUTHORIZATION_FAILED, and clients retry neither.
  */
+
 import type { BrokerClient } from '../../client/broker-client.ts'
 import { hasErrorCode } from '../../client/broker-error.ts'
 import { abortable } from '../../core/abort.ts'
 import { type Clock, sharedSleep } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { AclPermission } from '../../metadata/acl.ts'
@@ -76,7 +78,7 @@ export class HandOverPropagation {
   async #statuses(topic: TopicImage, brokersOf: BrokersOf): Promise<BrokerReport[]> {
     const deadline = new AbortController()
     const timer = this.#options.clock.after(WAIT_MS, () =>
-      deadline.abort(new Error(`no response within ${WAIT_MS} ms`)),
+      deadline.abort(new Error(`no response within ${durationText(WAIT_MS)}`)),
     )
     const of = { topic, brokersOf, deadline: deadline.signal }
     const statuses = await Promise.all(brokersOf(topic).map(async id => ({ id, status: await this.#follow(id, of) })))

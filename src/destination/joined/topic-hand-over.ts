@@ -8,6 +8,7 @@ import type { BrokerClient } from '../../client/broker-client.ts'
 import { abortable } from '../../core/abort.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { type Clock, sharedSleep } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
@@ -260,7 +261,9 @@ export class TopicHandOver {
     if (brokers.length === 0) return 1
     const silence = new AbortController()
     const timer = clock.after(CONFIG_WAIT_MS, () =>
-      silence.abort(new Error(`no response from broker ${brokers.join(', ')} of this cluster in ${CONFIG_WAIT_MS} ms`)),
+      silence.abort(
+        new Error(`no response from broker ${brokers.join(', ')} of this cluster in ${durationText(CONFIG_WAIT_MS)}`),
+      ),
     )
     try {
       const first = Promise.any(brokers.map(id => client.topicConfig(id, topic.name, MIN_ISR)))

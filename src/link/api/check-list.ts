@@ -1,5 +1,7 @@
 /** The list of named checks that creation of a link, its dry run and preflights share. */
+
 import type { OperationalError } from '../../core/errors.ts'
+import { type Finding, finding, messagesOf } from '../../core/findings.ts'
 
 /** In the order in which they are made and listed. */
 export const linkCheckNames = [
@@ -24,32 +26,20 @@ export const linkCheckNames = [
 
 export type LinkCheckName = (typeof linkCheckNames)[number]
 
-/** SKIPPED if the link does not need the check, or an earlier check failed. */
-export type LinkCheckState = 'PASSED' | 'WARNING' | 'FAILED' | 'SKIPPED'
-
-export interface LinkCheck {
-  readonly name: LinkCheckName
-  readonly state: LinkCheckState
-  /** A sentence; never holds a secret. */
-  readonly message: string
-  /** The remedy. */
-  readonly hint: string | null
-}
-
 export class CheckList {
-  readonly #found = new Map<LinkCheckName, LinkCheck>()
+  readonly #found = new Map<LinkCheckName, Finding>()
   #refusal: OperationalError | undefined
 
   passed(name: LinkCheckName, message: string): void {
-    this.#found.set(name, { name, state: 'PASSED', message, hint: null })
+    this.#found.set(name, finding('PASSED', name, message))
   }
 
   warn(name: LinkCheckName, message: string, hint: string | null = null): void {
-    this.#found.set(name, { name, state: 'WARNING', message, hint })
+    this.#found.set(name, finding('WARNING', name, message, hint))
   }
 
   skipped(name: LinkCheckName, message: string): void {
-    this.#found.set(name, { name, state: 'SKIPPED', message, hint: null })
+    this.#found.set(name, finding('SKIPPED', name, message))
   }
 
   /** `refusal` is the error with which the creation of the link fails. */
@@ -59,7 +49,7 @@ export class CheckList {
     details: { message?: string; hint?: string | null } = {},
   ): void {
     const { message = refusal.message, hint = refusal.hint ?? null } = details
-    this.#found.set(name, { name, state: 'FAILED', message, hint })
+    this.#found.set(name, finding('FAILED', name, message, hint))
     this.#refusal ??= refusal
   }
 
@@ -69,12 +59,12 @@ export class CheckList {
   }
 
   /** All checks. Those without a result are SKIPPED. */
-  get results(): LinkCheck[] {
+  get results(): Finding[] {
     const message = this.#refusal ? 'Not checked, because an earlier check failed.' : 'Not checked.'
-    return linkCheckNames.map(name => this.#found.get(name) ?? { name, state: 'SKIPPED', message, hint: null })
+    return linkCheckNames.map(name => this.#found.get(name) ?? finding('SKIPPED', name, message))
   }
 
   get warnings(): string[] {
-    return this.results.flatMap(({ state, message }) => (state === 'WARNING' ? [message] : []))
+    return messagesOf(this.results, 'WARNING')
   }
 }

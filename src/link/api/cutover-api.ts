@@ -1,5 +1,7 @@
 /** Cutovers and readiness reports as REST sees them. Part of the engine's API. */
+
 import type { CutoverSettings } from '../../core/cutover-settings.ts'
+import type { Finding as AnyFinding } from '../../core/findings.ts'
 import type { MirrorSelection } from './statuses.ts'
 
 export const cutoverStates = [
@@ -76,11 +78,7 @@ export interface CutoverRequest extends CutoverSettings {
   readonly selection: MirrorSelection
 }
 
-export interface Finding {
-  readonly status: 'INFO' | 'WARNING' | 'FAILED'
-  readonly subject: string
-  readonly message: string
-}
+export type Finding = AnyFinding<'INFO' | 'WARNING' | 'FAILED'>
 
 export interface Readiness {
   readonly ready: boolean

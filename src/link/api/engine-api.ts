@@ -1,9 +1,9 @@
 /** The API that the link engine offers to REST: requests and views. Names follow the REST fields. */
+import type { Finding } from '../../core/findings.ts'
 import type { GroupSyncState } from '../../core/link-states.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { RateLimit } from '../ports/index.ts'
-import type { LinkCheck } from './check-list.ts'
 import type { CutoversApi } from './cutover-api.ts'
 import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 import type { EventsApi } from './event-api.ts'
@@ -16,7 +16,6 @@ import type { ProduceTraffic } from './traffic-api.ts'
 import type { VerificationsApi } from './verification-api.ts'
 
 export type { GroupSyncState } from '../../core/link-states.ts'
-export type { LinkCheck } from './check-list.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
 export { cutoverStates } from './cutover-api.ts'
 export type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
@@ -46,6 +45,15 @@ export interface LinkConfigView {
 }
 
 /** One change of a link's properties; DELETE resets to the default. */
+export interface MovedGroup {
+  readonly destinationGroup: string
+  /** A filter had already excluded the group by name, so nothing was synced. */
+  readonly wasExcluded: boolean
+  readonly offsets: number
+  /** The source topics without a mirror in which the group has offsets. */
+  readonly otherTopics: readonly string[]
+}
+
 export interface LinkConfigChange {
   readonly name: string
   readonly operation: 'SET' | 'DELETE'
@@ -105,6 +113,8 @@ export interface LinkView {
    */
   readonly lagMax: number | null
   readonly lagMsMax: number | null
+  /** The same without the paused and failed mirrors. Present if the link has both kinds. */
+  readonly activeLag?: { readonly lagMax: number | null; readonly lagMsMax: number | null }
   /** Bytes appended to its mirrors that are not stopped since the node started; falls when one of them ends. */
   readonly mirroredBytes: number
   readonly mirrorCounts: readonly { readonly status: MirrorStatus; readonly count: number }[]
@@ -350,7 +360,7 @@ export interface LinkEngine {
     options: { validateOnly: boolean; validateLink: boolean },
   ): Promise<{ readonly linkId: Uuid; readonly warnings: readonly string[] }>
   /** Runs the checks of `createLink`, and changes nothing. */
-  preflightLink(request: CreateLinkRequest): Promise<LinkCheck[]>
+  preflightLink(request: CreateLinkRequest): Promise<Finding[]>
   listLinks(): LinkView[]
   describeLink(name: string): LinkView
   describeLinkConfigs(name: string): LinkConfigView[]
@@ -383,6 +393,8 @@ export interface LinkEngine {
   listCutoverGroups(link: string): Promise<CutoverGroupView[]>
   /** Lets the link overwrite the group's offsets in this cluster. Resolves to the number of offsets. */
   adoptGroup(link: string, group: string): Promise<number>
+  /** Syncs the last offsets of a source group that has stopped, and excludes it from the sync. */
+  moveGroup(link: string, group: string): Promise<MovedGroup>
   /** In the order of their resources. */
   listOwnedAcls(link: string): OwnedAclView[]
   /** In an order that never widens access when they are applied. Undefined until the source's ACLs are read. */

@@ -263,6 +263,16 @@ export const linkErrors = {
     ...invalid,
     message: (d: { group: string; reason: string }) => `Group '${d.group}' cannot be adopted: ${d.reason}.`,
   },
+  GROUP_NOT_MOVABLE: {
+    ...invalid,
+    message: (d: { group: string; reason: string }) => `Group '${d.group}' cannot be moved: ${d.reason}.`,
+  },
+  GROUP_NOT_READY: {
+    ...invalid,
+    status: 409,
+    restCode: 40903,
+    message: (d: { group: string; reason: string }) => `Group '${d.group}' cannot be moved yet: ${d.reason}.`,
+  },
   TASK_NOT_CONFIGURED: {
     ...invalid,
     message: (d: { task: string; link: string; known: readonly string[] }) =>

@@ -20,4 +20,7 @@ export interface TaskView {
 export interface TaskError {
   readonly code: string
   readonly message: string
+  /** The topic or the group that failed. The name of a topic is that of the source or of the mirror. */
+  readonly topic?: string
+  readonly group?: string
 }

@@ -19,7 +19,7 @@ export const isProgressTopic = (configs: LinkConfigs, sourceTopic: string): bool
     .some(name => name === sourceTopic || name === configs.must('cluster.link.prefix') + sourceTopic)
 
 /** The usual names of Kafka Connect's `offset.storage.topic`, also with Debezium, Strimzi and MSK Connect. */
-const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_.]|$)|^mm2-offsets\./i
+export const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_.]|$)|^mm2-offsets\./i
 
 /** Suggests the property for a topic that looks like a progress topic, unless the link names it. */
 export function progressTopicHint(configs: LinkConfigs, sourceTopic: string): string | undefined {

@@ -360,7 +360,8 @@ export class MirrorPartition implements FetchSink {
   /** Transactions that cannot be aborted can only be truncated, and that is the operator's decision. */
   async #notAppended(error: unknown): Promise<SinkDecision> {
     this.#gaps.reset()
-    if (error instanceof FatalAppend) return this.#failed({ error: 'UNKNOWN', reason: error.message })
+    if (error instanceof FatalAppend)
+      return this.#failed({ error: error.isForeignWrite ? 'FOREIGN_WRITE' : 'UNKNOWN', reason: error.message })
     if (!(error instanceof NoRoomForMarkers)) return this.#held(error)
     const { message, firstOffset } = error
     const { logStartOffset, logEndOffset } = this.#options.log.state()

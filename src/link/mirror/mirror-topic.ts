@@ -197,7 +197,7 @@ export class MirrorTopic {
       sink: (log, signal) => this.#sink(metrics, log, signal),
       compareTail: (log, fromOffset, signal) => divergenceFrom(this.#copies(partition, log, signal), fromOffset),
       sourceTimestampAt: (offset, signal) => sourceTimestampAt({ source, sourceTopic, partition, signal }, offset),
-      fail: (reason, signal) => this.#fail([partition], { error: 'UNKNOWN', reason }, signal),
+      fail: (failure, signal) => this.#fail([partition], failure, signal),
       clock,
       random,
     })

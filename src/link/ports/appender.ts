@@ -22,6 +22,8 @@ export type AppendResult =
       readonly reason: string
       /** Limits the engine's backoff, if the log expects to accept appends again by then. */
       readonly retryWithinMs?: number | undefined
+      /** The log has records or markers at offsets where the source has others. */
+      readonly isForeignWrite?: boolean
     }
 
 export interface Appender {

@@ -48,7 +48,7 @@ export interface LogSupervisor {
   /** The timestamp of the source's first record from this offset on, or -1 if there is none or it is unknown. */
   sourceTimestampAt(offset: number): Promise<number>
   /** Fails the mirror, for a fatal error outside `append`. */
-  fail(reason: string): void
+  fail(reason: string, isForeignWrite?: boolean): void
 }
 
 /** The log of any partition. If another broker leads it, the synchronous methods return its last response. */

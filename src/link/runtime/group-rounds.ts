@@ -54,7 +54,7 @@ function rewindErrors(
     .all()
     .flatMap(({ group, topic, topicType, commit, rewind }) =>
       rewind && topicType === 'LOCAL_MIRROR' && promoted.has(topic) && kindOf(commit) === kind
-        ? { code: 'MISCONFIGURATION_ERROR', message: `topic ${topic}: ${rewindReason(group, rewind)}` }
+        ? { code: 'MISCONFIGURATION_ERROR', message: `topic ${topic}: ${rewindReason(group, rewind)}`, topic }
         : [],
     )
 }

@@ -2,6 +2,7 @@
 
 import { abortable } from '../../core/abort.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 
 /**
  * Rejects after `timeoutMs` or when `stop` aborts, even if `work` ignores its signal. That signal aborts whenever the
@@ -14,7 +15,7 @@ export async function withDeadline<T>(
   stop?: AbortSignal,
 ): Promise<T> {
   const deadline = new AbortController()
-  const timer = clock.after(timeoutMs, () => deadline.abort(new Error(`no response within ${timeoutMs} ms`)))
+  const timer = clock.after(timeoutMs, () => deadline.abort(new Error(`no response within ${durationText(timeoutMs)}`)))
   try {
     return await abortable(abortable(work(deadline.signal), deadline.signal), stop)
   } finally {

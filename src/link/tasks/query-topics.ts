@@ -22,7 +22,7 @@ export async function queryTopics<T>(
       try {
         return [...(await request([name]))]
       } catch (error) {
-        errors.push(taskErrorOf(error, name))
+        errors.push(taskErrorOf(error, { topic: name }))
         return []
       }
     }),

@@ -128,8 +128,15 @@ const codes: Partial<Record<SourceFailure, string>> = {
   'unknown-topic': 'UNKNOWN_TOPIC_OR_PARTITION_ERROR',
 }
 
-/** Converts an exception into a task error. `subject` names the topic or group that failed. */
-export function taskErrorOf(error: unknown, subject?: string): TaskError {
+/** Converts an exception into a task error, whose message starts with the topic or group that failed. */
+export function taskErrorOf(error: unknown, subject: Pick<TaskError, 'topic' | 'group'> = {}): TaskError {
   const code = (error instanceof SourceError ? codes[error.failure] : undefined) ?? 'INTERNAL_ERROR'
-  return { code, message: subject === undefined ? messageOf(error) : `${subject}: ${messageOf(error)}` }
+  const name = subject.group === undefined ? subject.topic : `group ${subject.group}`
+  return { code, message: name === undefined ? messageOf(error) : `${name}: ${messageOf(error)}`, ...subject }
 }
+
+export const topicError = (code: string, topic: string, problem: string): TaskError => ({
+  code,
+  message: `${topic}: ${problem}`,
+  topic,
+})

@@ -612,11 +612,11 @@ for (const [cause, operation, acls, advice] of denials)
     const preflight = await engine.preflightLink(linkRequest('new', forwards))
     const texts = [
       (await report(fixture)).of('mirrors', 'forwarding'),
-      preflight.find(({ name }) => name === `${operation}_TOPICS`)?.hint,
+      preflight.find(({ subject }) => subject === `${operation}_TOPICS`)?.hint,
     ]
     if (operation === 'READ') {
       const { conditions } = await engine.topics.explain('west', { sourceTopic: 'orders' })
-      texts.push(conditions.find(({ name }) => name === 'SOURCE_TOPIC_READABLE')?.hint)
+      texts.push(conditions.find(({ name }) => name === 'SOURCE_TOPIC_READABLE')?.hint ?? undefined)
     }
     for (const text of texts) {
       match(String(text), advice)

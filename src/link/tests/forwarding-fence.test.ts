@@ -196,8 +196,8 @@ test('the preflight and a change of the link warn of what would interrupt forwar
     'acl.filters': '{"aclFilters":[{"accessFilter":{"operation":"read"}}]}',
   }
   const properties = async (configs: Record<string, string>) =>
-    (await fixture.engine.preflightLink(linkRequest('west', configs))).find(({ name }) => name === 'PROPERTIES')
-  equal((await properties(readsOnly))?.state, 'PASSED')
+    (await fixture.engine.preflightLink(linkRequest('west', configs))).find(({ subject }) => subject === 'PROPERTIES')
+  equal((await properties(readsOnly))?.status, 'PASSED')
   equal((await properties(FORWARDS))?.message, 'There is no standby.')
   match(String((await properties({ ...FORWARDS, ...readsOnly }))?.message), /selects no WRITE grant/)
   await fixture.engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: true })

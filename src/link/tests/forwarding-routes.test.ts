@@ -112,8 +112,8 @@ test('a drain waits for the batches in flight, but not forever', async () => {
 test('the preflight names the topics that the link may not write', async () => {
   const { fixture, engine } = await mirroring()
   const check = async () =>
-    (await engine.preflightLink(linkRequest('east', ON))).find(({ name }) => name === 'WRITE_TOPICS')
-  equal((await check())?.state, 'PASSED')
+    (await engine.preflightLink(linkRequest('east', ON))).find(({ subject }) => subject === 'WRITE_TOPICS')
+  equal((await check())?.status, 'PASSED')
   fixture.source.unwritable.add('orders')
   match((await check())?.message ?? '', /lacks WRITE on them: orders/)
   await engine.stop()

@@ -180,10 +180,10 @@ test('a failover warns of groups that it could not sync', async t => {
 
 test('a clamped offset reaches the known commit at a failover without the source', async t => {
   const fixture = await synced(t)
+  fixture.source.topics.get('orders')?.partitions[0]?.append(batchAt(10, 10))
   commitAtSource(fixture, 'billing', { 'orders/0': 15 })
   await round(fixture)
   deepEqual([here(fixture, 'billing'), states(fixture)], [{ 'orders/0': 10 }, ['CLAMPED']])
-  fixture.source.topics.get('orders')?.partitions[0]?.append(batchAt(10, 10))
   await fixture.mirrorAll()
   fixture.source.failure = refused
   await alter(fixture, 'failover')

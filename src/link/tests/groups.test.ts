@@ -86,7 +86,7 @@ test('a mirror whose log cannot be reached now is left for the next round, and n
     ],
   )
   const [task] = fixture.engine.describeLink('west').tasks.filter(({ name }) => name === 'ConsumerOffsetSync')
-  match(task?.errors[0]?.message ?? '', /^topic orders: the node that leads orders-\d does not answer/)
+  match(task?.errors[0]?.message ?? '', /^orders: the node that leads orders-\d does not answer/)
   fixture.cluster.unreachable.clear()
   await round(fixture)
   deepEqual(here(fixture, 'billing'), { 'orders/0': 8, 'other/0': 2 })

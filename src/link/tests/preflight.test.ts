@@ -14,8 +14,8 @@ async function started() {
   fixture.source.addTopic('orders', 1)
   const preflight = async (configs: Record<string, string> = {}, name = 'west') => {
     const results = await fixture.engine.preflightLink(linkRequest(name, configs))
-    const found = (check: string) => results.find(row => row.name === check)
-    return { results, found, state: (check: string) => found(check)?.state }
+    const found = (check: string) => results.find(row => row.subject === check)
+    return { results, found, state: (check: string) => found(check)?.status }
   }
   const create = (configs: Record<string, string> = {}) =>
     fixture.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink: true })
@@ -29,7 +29,7 @@ test('a preflight lists every check by name, changes nothing and keeps no connec
   const effects = fixture.process.effects.length
   const { results } = await preflight()
   deepEqual(
-    results.map(({ name, state }) => `${name} ${state}`),
+    results.map(({ subject, status }) => `${subject} ${status}`),
     [
       'PROPERTIES PASSED',
       'DNS PASSED',
@@ -70,13 +70,13 @@ test('each kind of failure is the failure of its check; what comes before passed
   for (const [failure, check, linkError] of reported) {
     fixture.source.failure = { failure, message: `it is ${failure}` }
     const { results, found } = await preflight()
-    equal(found(check)?.state, 'FAILED', failure)
+    equal(found(check)?.status, 'FAILED', failure)
     equal(found(check)?.message, `It is ${failure}.`)
     ok(found(check)?.hint)
-    equal(results.filter(({ state }) => state === 'FAILED').length, 1)
-    equal(found('DESCRIBE_TOPICS')?.state, 'SKIPPED')
+    equal(results.filter(({ status }) => status === 'FAILED').length, 1)
+    equal(found('DESCRIBE_TOPICS')?.status, 'SKIPPED')
     match(found('CLUSTER_ID')?.message ?? '', /earlier check failed/)
-    if (check !== 'DNS') equal(found('DNS')?.state, 'PASSED')
+    if (check !== 'DNS') equal(found('DNS')?.status, 'PASSED')
     await rejects(create(), (error: OperationalError) => error.message.includes(`(${linkError}): it is ${failure}`))
   }
   deepEqual(fixture.engine.listLinks(), [])
@@ -94,9 +94,9 @@ test('a broker that disconnects an unsecured link points to security.protocol', 
 test('bad properties are the first check, and nobody is asked', async () => {
   const { fixture, preflight, create } = await started()
   const { found, results } = await preflight({ 'acl.sync.mss': '1' })
-  equal(found('PROPERTIES')?.state, 'FAILED')
+  equal(found('PROPERTIES')?.status, 'FAILED')
   match(found('PROPERTIES')?.message ?? '', /did you mean 'acl.sync.ms'/)
-  equal(results.filter(({ state }) => state === 'SKIPPED').length, results.length - 1)
+  equal(results.filter(({ status }) => status === 'SKIPPED').length, results.length - 1)
   equal(fixture.source.opened.length, 0)
   await create({ 'cluster.link.prefix': 'p.' })
   match((await preflight()).found('PROPERTIES')?.message ?? '', /already exists/)
@@ -111,7 +111,7 @@ test('the wrong cluster, and this cluster itself, are refused', async () => {
   const { fixture, preflight, create } = await started()
   const request = { ...linkRequest('west'), sourceClusterId: 'another' }
   const wrong = await fixture.engine.preflightLink(request)
-  equal(wrong.find(({ name }) => name === 'CLUSTER_ID')?.state, 'FAILED')
+  equal(wrong.find(({ subject }) => subject === 'CLUSTER_ID')?.status, 'FAILED')
   await rejects(
     fixture.engine.createLink(request, { validateOnly: true, validateLink: true }),
     code('LINK_REMOTE_ID_MISMATCH'),
@@ -155,7 +155,7 @@ test('rights that are missing are warnings with what to grant, and creation pass
   match(found('STATUS_TOPIC')?.message ?? '', /is not authorized to describe topic __lockstep_status/)
   match(found('GROUPS')?.message ?? '', /lacks ListGroups/)
   match(found('ACLS')?.message ?? '', /lacks DescribeAcls/)
-  equal(results.filter(row => row.state === 'FAILED').length, 0)
+  equal(results.filter(row => row.status === 'FAILED').length, 0)
   const { warnings } = await fixture.engine.createLink(linkRequest('west', configs), {
     validateOnly: true,
     validateLink: true,

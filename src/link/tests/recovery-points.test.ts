@@ -152,7 +152,7 @@ test('a mirror that is behind for an hour leaves recent recovery points to the o
 
 test('beyond the limit, the groups keep their latest offsets unless the request says otherwise', async () => {
   const cases = [
-    [{}, 410, /are 2 min newer than the recovery point\. The limit is 100 s .*: invoices\. Output/],
+    [{}, 410, /are 2 min newer than the recovery point\. The limit is 1 min 40 s .*: invoices\. Output/],
     [{ useRecoveryPoint: true }, 100, /Groups resume from the recovery point/],
     [{ useLatestOffsets: true }, 410, /latest offsets, as requested\..*: invoices\. Output .* may be missing/],
   ] as const
@@ -366,7 +366,7 @@ test('a link shows the age of its recovery point, what holds it back, and a miss
   fixture.work(1)
   await fixture.pass(100)
   const message =
-    'the recovery point is 105 s old, and the objective is 90 s. Check the lag and the open transactions of the mirrors that hold it back: invoices'
+    'the recovery point is 1 min 45 s old, and the objective is 1 min 30 s. Check the lag and the open transactions of the mirrors that hold it back: invoices'
   deepEqual(shown(), [105, ['invoices'], message])
   ok((fixture.engine.lagHistory.samples('west').at(-1)?.recoveryPointAgeMs ?? 0) > 100_000)
   fixture.source.stalled.clear()

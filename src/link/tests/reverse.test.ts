@@ -30,7 +30,7 @@ test('a mirror that is reversed becomes writable, and its source follows it with
   equal(stopped?.reason, 'stopped by reverse')
   match(
     `${followed?.event}: ${followed?.reason}`,
-    /^reversed: the remote cluster mirrors this topic; both were read-only for \d+ ms$/,
+    /^reversed: the remote cluster mirrors this topic; both were read-only for 500 ms$/,
   )
   // And back.
   await runAction(east, 'reverse-and-pause-mirror')
@@ -254,7 +254,7 @@ test('a transaction that its coordinator is committing gets no ABORT marker, how
   east.cluster.topicNamed('orders')?.logs[0]?.append(buildEndMarker({ type: 'commit', ...marker }))
   await fixture.pass(8000)
   deepEqual([states(fixture), west.end('orders')], [['STOPPED', 'ACTIVE'], 5])
-  match(west.engine.describeHistory('twin', 'orders')[0]?.reason ?? '', /read-only for \d+ ms$/)
+  match(west.engine.describeHistory('twin', 'orders')[0]?.reason ?? '', /read-only for 1 min 30 s$/)
   await fixture.stop()
 })
 

@@ -104,20 +104,22 @@ test('a unit that was stored as lists of topics stays a unit', () => {
 
 test('an error of the final sync blocks the topic that it names, or all topics if it names none', async () => {
   const units = ['a', 'b'].map(name => [sampleMirror({ mirrorTopic: name, sourceTopic: name })])
-  const blocked = async (message: string): Promise<number[]> => {
+  const blocked = async (topic?: string): Promise<number[]> => {
     const errors = await syncUnits(
       {
         finalSyncs: async records =>
-          records.some(({ mirrorTopic }) => mirrorTopic === 'b') ? [{ code: 'INTERNAL_ERROR', message }] : [],
+          records.some(({ mirrorTopic }) => mirrorTopic === 'b')
+            ? [{ code: 'INTERNAL_ERROR', message: 'b: refused', topic }]
+            : [],
         link: { groupStates: { all: () => [] } },
       },
       units,
     )
     return errors.map(({ length }) => length)
   }
-  deepStrictEqual(await blocked('b: not authorized'), [0, 1])
-  deepStrictEqual(await blocked('connection refused'), [1, 1])
-  deepStrictEqual(await blocked('a: names the wrong topic'), [1, 1])
+  deepStrictEqual(await blocked('b'), [0, 1])
+  deepStrictEqual(await blocked(), [1, 1])
+  deepStrictEqual(await blocked('a'), [1, 1])
 })
 
 test('a request with together changes nothing if a name is wrong or a source topic is missing', async () => {

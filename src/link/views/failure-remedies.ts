@@ -11,7 +11,7 @@ const compareLogs =
   'Compare both logs with kafka-dump-log.sh. ' +
   "Then fail over to keep the mirror's data, or delete the mirror and create it again"
 
-/** ILLEGAL_STATE has no row, because each of its reasons names its own remedy. */
+/** ILLEGAL_STATE and FOREIGN_WRITE have no row, because their reasons name their own remedy. */
 export const failureRemedies: Readonly<Record<string, Failure>> = {
   UNEXPECTED_TRUNCATION: {
     cause:

@@ -108,10 +108,7 @@ function messagesByTopic(
   if (known) return known
   const topics = new Set(mirrors().flatMap(({ mirrorTopic, sourceTopic }) => [mirrorTopic, sourceTopic]))
   const byTopic = new Map<string | undefined, string>()
-  for (const { message } of errors.toReversed()) {
-    const subject = /^(?:topic )?(\S+): /.exec(message)?.[1] ?? ''
-    byTopic.set(topics.has(subject) ? subject : undefined, message)
-  }
+  for (const { topic = '', message } of errors.toReversed()) byTopic.set(topics.has(topic) ? topic : undefined, message)
   attributed.set(errors, byTopic)
   return byTopic
 }

@@ -161,7 +161,7 @@ const PROBLEMS_MAX = 5
 
 type MirrorSummary = Pick<
   LinkView,
-  'lagMax' | 'lagMsMax' | 'mirroredBytes' | 'mirrorCounts' | 'troubledMirrors' | 'mirrorProblems'
+  'lagMax' | 'lagMsMax' | 'activeLag' | 'mirroredBytes' | 'mirrorCounts' | 'troubledMirrors' | 'mirrorProblems'
 > & { readonly shown: readonly ReturnType<typeof shownMirror>[] }
 
 /** Sums up the mirrors of a link. */
@@ -182,9 +182,15 @@ export function linkMetrics(context: ViewParts, mirrors: readonly MirrorRecord[]
     if (mirrorProblems.filter(problem => problem.status === status).length < PROBLEMS_MAX)
       mirrorProblems.push({ topic, status, reason })
   }
+  const lagsOf = (some: typeof rows) => ({
+    lagMax: worstLag(some.map(({ lagMax: lag, isFollowing }) => ({ lag, isFollowing }))),
+    lagMsMax: worstLag(some.map(({ lagMs: lag, isFollowing }) => ({ lag, isFollowing }))),
+  })
+  const following = rows.filter(row => row.isFollowing)
+  const hasHalted = counts.has('FAILED') || counts.has('PAUSED')
   return {
-    lagMax: worstLag(rows.map(({ lagMax: lag, isFollowing }) => ({ lag, isFollowing }))),
-    lagMsMax: worstLag(rows.map(({ lagMs: lag, isFollowing }) => ({ lag, isFollowing }))),
+    ...lagsOf(rows),
+    ...(hasHalted && following.length > 0 && { activeLag: lagsOf(following) }),
     mirroredBytes,
     mirrorCounts: [...counts].map(([status, count]) => ({ status, count })),
     troubledMirrors,

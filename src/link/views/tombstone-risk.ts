@@ -1,5 +1,6 @@
 /** Warns before a compacted mirror is so far behind that its source may remove tombstones it has not fetched. */
 
+import { durationText } from '../../core/duration-text.ts'
 import { compactionOf } from '../mirror/gaps/compaction.ts'
 import { uncheckedGapsWarning } from '../mirror/gaps/gap-checkpoint.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
@@ -52,7 +53,7 @@ export function pauseWarnings(context: LagParts, record: MirrorRecord): string[]
   const retentionMs = deleteRetentionMsOf(context, record)
   if (retentionMs === undefined) return []
   return [
-    `Topic "${record.mirrorTopic}" is compacted. Resume it within delete.retention.ms (${retentionMs} ms), or the ` +
+    `Topic "${record.mirrorTopic}" is compacted. Resume it within delete.retention.ms (${durationText(retentionMs)}), or the ` +
       'source may remove tombstones and transaction markers before they are mirrored.',
   ]
 }

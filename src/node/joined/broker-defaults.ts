@@ -1,8 +1,10 @@
 /** Keeps a joined node's defaults equal to those of the Kafka brokers, and passes DescribeConfigs on to them. */
+
 import type { BrokerConfigs, ConfigDefaults } from '../../broker/joined/joined-cluster.ts'
 import type { Connection } from '../../client/shared-requests.ts'
 import { abortable } from '../../core/abort.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
@@ -130,7 +132,9 @@ export class BrokerDefaults implements BrokerConfigs {
   async #request<T>(brokerId: number, send: (connection: Connection) => Promise<T>): Promise<T> {
     const { connections, clock } = this.#options
     const deadline = new AbortController()
-    const timer = clock.after(REQUEST_MS, () => deadline.abort(new Error(`no response within ${REQUEST_MS} ms`)))
+    const timer = clock.after(REQUEST_MS, () =>
+      deadline.abort(new Error(`no response within ${durationText(REQUEST_MS)}`)),
+    )
     try {
       return await abortable(connections.to(brokerId).then(send), deadline.signal)
     } catch (error) {

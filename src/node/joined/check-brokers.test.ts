@@ -2,8 +2,10 @@
  * Before it joins a node learns whether it could log in to the other brokers, and that it would not keep to the
  * cluster's ACLs.
  */
+
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { sortedFindings } from '../../core/fakes/sorted-findings.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { type AclImage, AclPattern, AclPermission } from '../../metadata/acl.ts'
 import { AclOperation, AclResource, allowAll } from '../../metadata/authorizer.ts'
@@ -31,7 +33,9 @@ function check(image: MetadataImage) {
       'controller.quorum.bootstrap.servers': 'a:9093',
     }),
   )
-  return checkBrokers({ nodeId: 1001, kafka, authorizer: allowAll }, joinedSettings(kafka, []), image)
+  return checkBrokers({ nodeId: 1001, kafka, authorizer: allowAll }, joinedSettings(kafka, []), image).then(
+    sortedFindings,
+  )
 }
 
 test('a broker that answers is enough, and those that do not are named', async t => {
@@ -48,7 +52,7 @@ test('where no broker can be reached, or none has the listener, nobody could be 
   const { problems } = await check(imageOf(brokerAt(1, 1), brokerAt(2, 1, 'INTERNAL')))
   strictEqual(problems.length, 2)
   match(problems.join('\n'), /broker 1 .*refused.*\nbroker 2 .*has no listener PLAINTEXT/)
-  deepStrictEqual(await check(imageOf()), { problems: [], warnings: [] })
+  deepStrictEqual(await check(imageOf()), sortedFindings([]))
 })
 
 test('ACLs that the node would not keep to are told', async () => {

@@ -2,8 +2,10 @@
  * The part of `--check` that is about the other brokers: can this node log in to them, and would it judge clients as
  * they do?
  */
+
 import { systemClock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
+import { type Finding, findingsOf } from '../../core/findings.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
@@ -14,12 +16,6 @@ import { permissionProblems } from './check-own-topics.ts'
 import { clusterConnections } from './cluster-connections.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 
-export interface BrokersVerdict {
-  /** Each must be mended first. */
-  readonly problems: readonly string[]
-  readonly warnings: readonly string[]
-}
-
 /**
  * Connects to brokers that are alive, and checks this node's permissions if the cluster has ACLs. Rejects with
  * TlsMaterialError.
@@ -28,14 +24,17 @@ export async function checkBrokers(
   settings: Pick<NodeSettings, 'nodeId' | 'kafka' | 'authorizer'>,
   joined: JoinedSettings,
   image: MetadataImage,
-): Promise<BrokersVerdict> {
+): Promise<Finding[]> {
   const { failures, reached, problems, differences } = await reach(settings, joined, image)
   const unreached = failures.map(
     ({ id, reason }) => `broker ${id} cannot be reached on its listener ${joined.brokers.name}: ${reason}`,
   )
-  const warnings = [...aclWarnings(settings, image), ...differences]
   // One that is down, or about to be, keeps nobody from joining.
-  return reached > 0 ? { problems, warnings: [...unreached, ...warnings] } : { problems: unreached, warnings }
+  return [
+    ...findingsOf(reached > 0 ? 'WARNING' : 'FAILED', 'brokers', unreached),
+    ...findingsOf('FAILED', 'permissions', problems),
+    ...findingsOf('WARNING', 'brokers', [...aclWarnings(settings, image), ...differences]),
+  ]
 }
 
 async function reach(

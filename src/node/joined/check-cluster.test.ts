@@ -1,8 +1,10 @@
 /** `--check` of a node that joins, against a quorum in memory: rights, versions, and what cannot be reached. */
+
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { FakeQuorum } from '../../controller/joined/fakes/fake-quorum.ts'
 import { feature, startQuorum } from '../../controller/joined/fakes/observe-quorum.ts'
+import { sortedFindings } from '../../core/fakes/sorted-findings.ts'
 import { randomUuid } from '../../core/uuid.ts'
 import { AclOperation, type AclOperationName } from '../../metadata/authorizer.ts'
 import { OWN_TOPICS } from '../../metadata/placement/own-topics.ts'
@@ -52,7 +54,7 @@ function check(quorum: FakeQuorum, more: Record<string, string> = {}) {
       }).filter(([, value]) => value !== ''),
     ),
   )
-  return settings.joined ? checkCluster(settings, settings.joined) : undefined
+  return settings.joined ? checkCluster(settings, settings.joined).then(sortedFindings) : undefined
 }
 
 test('a cluster with all rights and versions can be joined', async t => {
@@ -103,7 +105,7 @@ test('another cluster, and one that cannot be reached, are problems', async t =>
   const report = await check(quorum, { 'controller.quorum.bootstrap.servers': places })
   strictEqual(report?.problems.length, 1)
   match(report.problems[0] ?? '', /no active controller was found.*connection refused.*can reach/)
-  strictEqual(report.isInvalid, undefined)
+  strictEqual(report.isInvalid, false)
 })
 
 test('internal topics that no Kafka broker could hold are a problem', async t => {

@@ -2,14 +2,16 @@
  * `lockstep server --check` of a node that joins: looks at the cluster with the node's own settings, and registers
  * nothing.
  */
+
 import { ActiveController } from '../../controller/joined/active-controller.ts'
 import { ControllerRequests } from '../../controller/joined/controller-requests.ts'
-import { checkJoining, type JoiningReport } from '../../controller/joined/joining-check.ts'
+import { checkJoining } from '../../controller/joined/joining-check.ts'
 import { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
 import { quorumConnections } from '../../controller/joined/quorum-connection.ts'
 import { Backoff } from '../../core/backoff.ts'
 import { systemClock } from '../../core/clock.ts'
 import { messageOf, OperationalError } from '../../core/errors.ts'
+import { CONFIGURATION, type Finding, finding, findingsOf } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { systemRandom } from '../../core/random.ts'
 import { randomUuid, type Uuid, ZERO_UUID } from '../../core/uuid.ts'
@@ -25,27 +27,24 @@ import { checkNodeKey } from './node-key-check.ts'
 /** For all questions together: a cluster that works answers in a moment. */
 const CHECK_MS = 20_000
 
-interface ClusterReport extends JoiningReport {
-  /** True if a start would refuse the configuration, whatever the state of the cluster. */
-  readonly isInvalid?: boolean
-}
+type Checked = Awaited<ReturnType<typeof checkJoining>>
 
-/** Never rejects: what fails is a problem of the report. */
-export async function checkCluster(settings: NodeSettings, joined: JoinedSettings): Promise<ClusterReport> {
+/** Never rejects: a failure is a finding. */
+export async function checkCluster(settings: NodeSettings, joined: JoinedSettings): Promise<Finding[]> {
   try {
     const clusterId = (await knownClusterId({ settings, fs: nodeFileSystem() })) ?? null
-    return withClusterId(await check(settings, joined, clusterId).catch(failedReport), clusterId)
+    return withClusterId(await check(settings, joined, clusterId).catch(failed), clusterId)
   } catch (error) {
-    return failedReport(error)
+    return failed(error).findings
   }
 }
 
-function failedReport(error: unknown): JoiningReport {
+function failed(error: unknown): Checked {
   const hint = error instanceof OperationalError && error.hint ? ` (${error.hint})` : ''
-  return { facts: [], warnings: [], problems: [`${messageOf(error)}${hint}`], clusterId: undefined }
+  return { findings: [finding('FAILED', 'cluster', `${messageOf(error)}${hint}`)], clusterId: undefined }
 }
 
-async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: Uuid | null): Promise<JoiningReport> {
+async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: Uuid | null): Promise<Checked> {
   const clock = systemClock
   const timeoutMs = joined.requestTimeoutMs
   const security = await peerSecurity(joined.controllers, settings.kafka)
@@ -77,14 +76,14 @@ async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: 
         rack: settings.rack,
       })
       const { problem = [], warning = [] } = await checkNodeKey(settings, observer.image)
-      const brokers = await checkBrokers(settings, joined, observer.image)
-      const problems = report.problems.concat(
-        problem,
-        brokers.problems,
-        await creationProblems(controllerRequests, observer.image),
-      )
-      const warnings = report.warnings.concat(warning, brokers.warnings)
-      return { ...report, problems, warnings }
+      const findings = [
+        ...report.findings,
+        ...findingsOf('FAILED', 'secret key', [problem].flat()),
+        ...findingsOf('WARNING', 'secret key', [warning].flat()),
+        ...(await checkBrokers(settings, joined, observer.image)),
+        ...findingsOf('FAILED', 'internal topics', await creationProblems(controllerRequests, observer.image)),
+      ]
+      return { ...report, findings }
     } finally {
       await observer.close()
     }
@@ -102,14 +101,10 @@ const endpointsOf = ({ listeners }: NodeSettings) =>
   }))
 
 /** Registrations name the cluster; an id that is in no file would have to be believed. */
-function withClusterId(report: JoiningReport, ours: string | null): ClusterReport {
-  if (ours !== null) return report
-  const suffix = report.clusterId === undefined ? '' : `: the controllers report ${report.clusterId}`
-  return {
-    ...report,
-    problems: [...report.problems, `cluster.id must name the cluster to join${suffix}`],
-    isInvalid: true,
-  }
+function withClusterId({ findings, clusterId }: Checked, ours: string | null): Finding[] {
+  if (ours !== null) return findings
+  const suffix = clusterId === undefined ? '' : `: the controllers report ${clusterId}`
+  return [...findings, finding('FAILED', CONFIGURATION, `cluster.id must name the cluster to join${suffix}`)]
 }
 
 async function withinLimit(reached: Promise<void>): Promise<void> {

@@ -1,4 +1,5 @@
 /** Reads from the in-sync Kafka brokers what this node has dropped. Followers serve such requests too (KIP-392). */
+
 import { BrokerError } from '../../client/broker-error.ts'
 import {
   DEBUGGING_REPLICA,
@@ -8,6 +9,7 @@ import {
 } from '../../client/partition-requests.ts'
 import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
@@ -112,7 +114,9 @@ export class BrokerReads {
       reason = `broker ${broker} does not respond`
       if (clock.monotonicMs() - (this.#silentAtMs.get(broker) ?? -Infinity) < SKIPPED_MS) continue
       const timeout = new AbortController()
-      const timer = clock.after(TIMEOUT_MS, () => timeout.abort(new Error(`no response within ${TIMEOUT_MS} ms`)))
+      const timer = clock.after(TIMEOUT_MS, () =>
+        timeout.abort(new Error(`no response within ${durationText(TIMEOUT_MS)}`)),
+      )
       try {
         return await abortable(request(broker, timeout.signal), timeout.signal)
       } catch (error) {

@@ -1,6 +1,7 @@
 /** Stand-ins for the engine and the ports of REST, used by the tests of routes and of the command line. */
 
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
+import type { Finding } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
@@ -9,7 +10,6 @@ import type {
   CreateLinkRequest,
   CreateMirrorRequest,
   GroupOffsetView,
-  LinkCheck,
   LinkConfigChange,
   LinkEngine,
   LinkView,
@@ -48,7 +48,7 @@ export class FakeEngine implements LinkEngine {
   readonly lagHistory: LinkEngine['lagHistory'] = { samples: () => [], catchUp: () => null }
   /** Thrown by the next call that changes something. */
   failure: Error | undefined
-  checks: LinkCheck[] = []
+  checks: Finding[] = []
   readonly calls: { method: string; arguments: unknown[] }[] = []
 
   async createLink(request: CreateLinkRequest, options: { validateOnly: boolean; validateLink: boolean }) {
@@ -163,6 +163,11 @@ export class FakeEngine implements LinkEngine {
   async adoptGroup(link: string, group: string): Promise<number> {
     this.#record('adoptGroup', link, group)
     return 2
+  }
+
+  async moveGroup(link: string, group: string) {
+    this.#record('moveGroup', link, group)
+    return { destinationGroup: group, wasExcluded: false, offsets: 2, otherTopics: ['audit'] }
   }
 
   listSubjects(link: string): SubjectView[] {

@@ -1,11 +1,11 @@
-/** Groups that a link keeps in step, and its tasks (our own additions): list, adopt, run now. */
+/** Groups that a link keeps in step, and its tasks (our own additions): list, adopt, move, run now. */
 import { Type } from 'typebox'
 import type { GroupOffsetView, MirrorView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
-import { AdoptGroupResponse, LinkGroupDataList } from '../schemas/groups.ts'
+import { AdoptGroupResponse, LinkGroupDataList, MoveGroupResponse } from '../schemas/groups.ts'
 
 const operation = operationsOf('links')
 const LINK = '/kafka/v3/clusters/:cluster_id/links/:link_name'
@@ -42,6 +42,30 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
       const { link_name: link, group_id: group } = request.params
       const adopted = await context.engine.adoptGroup(link, group)
       return { group_id: group, adopted_offsets: adopted } satisfies AdoptGroupResponse
+    },
+  )
+
+  app.post(
+    `${LINK}/moved-groups`,
+    operation(
+      'Sync the last offsets of a stopped source group, and exclude it from the sync',
+      LinkParams,
+      MoveGroupResponse,
+      {
+        body: Type.Object({ group_id: Type.String({ minLength: 1 }) }, { additionalProperties: false }),
+      },
+    ),
+    async request => {
+      admitWhenReady(context, request, [alterCluster])
+      const { group_id: group } = request.body
+      const moved = await context.engine.moveGroup(request.params.link_name, group)
+      return {
+        group_id: group,
+        destination_group_id: moved.destinationGroup,
+        was_excluded: moved.wasExcluded,
+        synced_offsets: moved.offsets,
+        other_topics: [...moved.otherTopics],
+      } satisfies MoveGroupResponse
     },
   )
 

@@ -14,12 +14,16 @@ test('a preflight answers every check, and is ok while none has failed', async t
     const response = await app.inject({ method: 'POST', url: `${url}${query}`, payload })
     return { status: response.statusCode, body: response.json() }
   }
-  engine.checks = [{ name: 'LOGIN', state: 'WARNING', message: 'Hm.', hint: null }]
+  engine.checks = [{ subject: 'LOGIN', status: 'WARNING', message: 'Hm.' }]
   const configs = [{ name: 'bootstrap.servers', value: 'a:1' }]
   const warned = await post('?link_name=west', { configs, source_cluster_id: 'abc' })
   strictEqual(warned.status, 200)
-  deepStrictEqual(warned.body, { kind: 'KafkaLinkPreflight', ok: true, results: engine.checks })
-  engine.checks = [{ name: 'LOGIN', state: 'FAILED', message: 'No.', hint: 'Do.' }]
+  deepStrictEqual(warned.body, {
+    kind: 'KafkaLinkPreflight',
+    ok: true,
+    results: [{ name: 'LOGIN', state: 'WARNING', message: 'Hm.', hint: null }],
+  })
+  engine.checks = [{ subject: 'LOGIN', status: 'FAILED', message: 'No.', hint: 'Do.' }]
   strictEqual((await post('', { configs })).body.ok, false)
   const [named, unnamed] = engine.calls.map(call => call.arguments[0] as { name: string; sourceClusterId: string })
   strictEqual(named?.name, 'west')

@@ -23,7 +23,12 @@ export function linkPreflightRoutes(app: RestApp, context: RestContext): void {
     async request => {
       admitWhenReady(context, request, [alterCluster])
       const checks = await context.engine.preflightLink(createRequest(request.query.link_name ?? UNNAMED, request.body))
-      const results = checks.map(({ name, state, message, hint }) => ({ name, state, message, hint }))
+      const results = checks.map(({ subject, status, message, hint = null }) => ({
+        name: subject,
+        state: status === 'INFO' ? 'PASSED' : status,
+        message,
+        hint,
+      }))
       const ok = results.every(({ state }) => state !== 'FAILED')
       return { kind: 'KafkaLinkPreflight', ok, results } satisfies LinkPreflight
     },

@@ -140,6 +140,7 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
     ...(view.withTasks ? { tasks: taskData(link) } : {}),
     max_lag: link.lagMax,
     max_lag_ms: link.lagMsMax,
+    ...(link.activeLag && { active_lag: { max_lag: link.activeLag.lagMax, max_lag_ms: link.activeLag.lagMsMax } }),
     mirrored_bytes: link.mirroredBytes,
     mirror_status_counts: link.mirrorCounts.map(({ status, count }) => ({ mirror_status: status, count })),
     troubled_mirror_count: link.troubledMirrors,
@@ -179,7 +180,11 @@ function taskData(link: LinkView) {
   return link.tasks.map(task => ({
     task_name: task.name,
     state: task.state,
-    errors: task.errors.map(({ code, message }) => ({ error_code: code, error_message: message })),
+    errors: task.errors.map(({ code, message, topic }) => ({
+      error_code: code,
+      error_message: message,
+      ...(topic !== undefined && { topic_name: topic }),
+    })),
     last_success_ms: task.lastSuccessMs,
     reason: task.reason ?? null,
   }))

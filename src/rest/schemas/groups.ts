@@ -31,3 +31,14 @@ export type LinkGroupDataList = Static<typeof LinkGroupDataList>
 
 export const AdoptGroupResponse = Type.Object({ group_id: Type.String(), adopted_offsets: Type.Integer() })
 export type AdoptGroupResponse = Static<typeof AdoptGroupResponse>
+
+export const MoveGroupResponse = Type.Object({
+  group_id: Type.String(),
+  destination_group_id: Type.String(),
+  /** A filter had already excluded the group by name, so nothing was synced. */
+  was_excluded: Type.Boolean(),
+  synced_offsets: Type.Integer(),
+  /** The source topics without a mirror in which the group has offsets. */
+  other_topics: Type.Array(Type.String()),
+})
+export type MoveGroupResponse = Static<typeof MoveGroupResponse>

@@ -24,7 +24,9 @@ export type CreateLinkBody = Static<typeof CreateLinkBody>
 const LinkTask = Type.Object({
   task_name: Type.String(),
   state: Type.String(),
-  errors: Type.Array(Type.Object({ error_code: Type.String(), error_message: Type.String() })),
+  errors: Type.Array(
+    Type.Object({ error_code: Type.String(), error_message: Type.String(), topic_name: Type.Optional(Type.String()) }),
+  ),
   last_success_ms: nullable(Type.Integer()),
   /** Why the task is NOT_CONFIGURED; null in every other state. */
   reason: nullable(Type.String()),
@@ -46,6 +48,8 @@ export const LinkData = item('KafkaLinkData', {
   /** The worst of its mirrors that are not stopped; null = not known of one that should be fetched. */
   max_lag: nullable(Type.Integer()),
   max_lag_ms: nullable(Type.Integer()),
+  /** The same without the paused and failed mirrors. Present if the link has both kinds. */
+  active_lag: Type.Optional(Type.Object({ max_lag: nullable(Type.Integer()), max_lag_ms: nullable(Type.Integer()) })),
   /** Bytes appended to its mirrors that are not stopped since the node started; falls when one of them ends. */
   mirrored_bytes: Type.Integer(),
   /** Mirrors by the status that is shown of them; `category_counts` counts partitions. */

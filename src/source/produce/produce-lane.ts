@@ -3,8 +3,10 @@
  * leave in order, and are in flight to only one broker at a time. No batch is sent twice: only its producer knows
  * whether a retry is safe.
  */
+
 import { onAbort } from '../../core/abort.ts'
 import type { Timer } from '../../core/clock.ts'
+import { durationText } from '../../core/duration-text.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
 import { errorOf } from '../../protocol/errors.ts'
 import { LaneConnection, type LaneConnectionOptions } from './lane-connection.ts'
@@ -103,7 +105,7 @@ export class ProduceLane {
     const { silentMs } = connection
     if (silentMs === 0 || silentMs < queued.batch.sendWithinMs) return connection.prepare() ?? connection
     this.#leaders.refresh()
-    return unsent(`broker ${leader} has not responded for ${Math.round(silentMs)} ms`)
+    return unsent(`broker ${leader} has not responded for ${durationText(silentMs)}`)
   }
 
   #connectionTo(brokerId: number): LaneConnection {

@@ -106,12 +106,12 @@ function linkProblems(link: LinkData): Problem[] {
     .filter(({ error_code }) => error_code !== 'SUPPRESSED_ERRORS')
   const conflicts = errors.filter(({ error_code }) => error_code === 'TOPIC_EXISTS_ERROR')
   if (conflicts.length === 0) return reasons.map(reason => problemOf(link, reason))
-  const topics = conflicts.map(({ error_message: message }) => /'([^']+)'/.exec(message)?.[1] ?? message)
+  const topics = conflicts.map(error => error.topic_name ?? error.error_message)
   const blocked: Problem = {
     tone: 'warn',
     title: `Link "${name}": existing topics block auto-created mirrors`,
     detail:
-      `This cluster already has ${listed(topics)}. ` +
+      `This cluster already has topics for ${listed(topics)}. ` +
       'Delete such a topic here, or exclude it in auto.create.mirror.topics.filters.',
     sinceMs: null,
     href: `${linkHref(name)}/tasks`,

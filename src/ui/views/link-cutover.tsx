@@ -4,7 +4,7 @@ import type { CutoverData, ReadinessData } from '../../rest/schemas/cutover.ts'
 import { hasEnded } from '../../rest/schemas/cutover-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { StartCutover } from '../actions/start-cutover.tsx'
-import { ApiError, call } from '../api/api-client.ts'
+import { call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'
 import { runningCutover } from '../live/problems.ts'
 import { Button } from '../parts/button.tsx'
@@ -18,7 +18,11 @@ const REFRESH_MS = 1000
 
 export function LinkCutover({ link }: { readonly link: LinkData }) {
   const { link_name: name } = link
-  const { value, error, reload } = useLoaded(signal => lastCutover(name, signal), name, REFRESH_MS)
+  const { value, error, reload } = useLoaded(
+    async signal => (link.cutover ? await call<CutoverData>('GET', linkPath(name, 'cutover'), { signal }) : null),
+    `${name} ${!link.cutover}`,
+    REFRESH_MS,
+  )
   const cutover = value.value
   if (cutover === undefined) return error.value ? <Failure error={error.value} /> : <Nothing>Loading…</Nothing>
   const isRunning = runningCutover(link) !== undefined || (cutover !== null && !hasEnded(cutover))
@@ -34,12 +38,6 @@ export function LinkCutover({ link }: { readonly link: LinkData }) {
     </>
   )
 }
-
-const lastCutover = (link: string, signal: AbortSignal): Promise<CutoverData | null> =>
-  call<CutoverData>('GET', linkPath(link, 'cutover'), { signal }).catch(error => {
-    if (error instanceof ApiError && error.status === 404) return null
-    throw error
-  })
 
 /** The check queries the source, so it runs only on opening and on request. */
 function Readiness({ link, begun }: { readonly link: string; readonly begun: () => Promise<void> }) {

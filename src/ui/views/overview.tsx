@@ -141,6 +141,7 @@ function LinkCard({ link }: { readonly link: LinkData }) {
 export function CopyMetrics({ link }: { readonly link: LinkData }) {
   const samples = link.lag_history ?? []
   const isMirroring = link.mirror_status_counts.some(({ mirror_status: status }) => status !== 'STOPPED')
+  const lags = link.active_lag ?? link
   const hasTimeLag = link.max_lag !== null && !link.catch_up
   return (
     <>
@@ -154,7 +155,12 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
           </dd>
         )}
         <Sparkline values={samples.map(({ lag }) => lag)} />
-        {hasTimeLag ? <dd class="note">{timeLagText(link.max_lag, link.max_lag_ms)}</dd> : null}
+        {hasTimeLag ? (
+          <dd class="note">
+            {link.active_lag ? 'Active mirrors: ' : ''}
+            {timeLagText(lags.max_lag, lags.max_lag_ms)}
+          </dd>
+        ) : null}
       </div>
       <div>
         <dt>Throughput</dt>

@@ -1,12 +1,13 @@
 /** Client mode from end to end without Kafka: standalone nodes are the source and the destination. */
+
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
+import { sortedFindings } from '../../../src/core/fakes/sorted-findings.ts'
 import { checkDestination } from '../../../src/node/client/check/check-destination.ts'
-import type { DestinationReport } from '../../../src/node/client/check/destination-report.ts'
 import { parseSettings } from '../../../src/node/settings.ts'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -62,10 +63,10 @@ function grant(
   return destination.rest.call('POST', '/acls', { resource_type, resource_name, pattern_type, ...entry })
 }
 
-function check(user: string, more: Record<string, string> = {}): Promise<DestinationReport> {
+function check(user: string, more: Record<string, string> = {}) {
   const settings = parseSettings(new Map(Object.entries({ ...clientProperties(user), ...more })))
   if (!settings.client) throw new Error('the properties do not select client mode')
-  return checkDestination(settings, settings.client)
+  return checkDestination(settings, settings.client).then(sortedFindings)
 }
 
 async function transact(topic: string, outcomes: readonly ('commit' | 'abort')[]): Promise<void> {

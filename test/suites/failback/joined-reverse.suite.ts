@@ -124,7 +124,8 @@ test('a standalone mirror takes over from a topic of Kafka brokers, which follow
   const done = await lockstep(survivor.node, [...action, '--force', '--wait=90s'])
   strictEqual(done.status, 0, done.stderr)
   match(done.stderr, /orders: .*; remote cluster: [A-Z_]{2,}/)
-  const [reported = ''] = /Writes were blocked for \d+ ms; 0 transactions aborted\./.exec(done.stderr) ?? []
+  const [reported = ''] =
+    /Writes were blocked for (\d+ min )?[\d.]+ m?s; 0 transactions aborted\./.exec(done.stderr) ?? []
   ok(reported, done.stderr)
   t.diagnostic(reported)
   await eventually(() => ok(writers.acknowledged.some(({ at }) => at.endsWith('1'))))

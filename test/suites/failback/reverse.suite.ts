@@ -101,7 +101,7 @@ test('a mirror takes over by one command, which shows both sides and how long no
   const done = await lockstep(west.node, [...action, '--force', '--wait=90s'])
   strictEqual(done.status, 0, done.stderr)
   match(done.stderr, /orders: .*; remote cluster: [A-Z_]{2,}/)
-  match(done.stderr, /Writes were blocked for \d+ ms; 0 transactions aborted\./)
+  match(done.stderr, /Writes were blocked for (\d+ min )?[\d.]+ m?s; 0 transactions aborted\./)
   await eventually(() => ok(writers.acknowledged.some(({ at }) => at === 'first 1')))
   await writers.stop()
   await switchedOver(west)

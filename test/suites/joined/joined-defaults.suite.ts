@@ -2,10 +2,12 @@
  * A cluster whose defaults are only in its brokers' files. A joined node reported its own, so a link copied 7 days
  * instead of unlimited retention, and the promote deleted old records.
  */
+
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { sortedFindings } from '../../../src/core/fakes/sorted-findings.ts'
 import type { KillSwitchData } from '../../../src/kill-switch/report-data.ts'
 import { checkCluster } from '../../../src/node/joined/check-cluster.ts'
 import { parseSettings } from '../../../src/node/settings.ts'
@@ -113,7 +115,9 @@ test("--check names the differences between the node's file and the brokers'", {
     const file = { ...joiningProperties(cluster, 1003), 'cluster.id': cluster.clusterId, ...place, ...more }
     const settings = parseSettings(new Map(Object.entries(file)))
     ok(settings.joined)
-    return (await checkCluster(settings, settings.joined)).warnings.filter(text => /broker 1|compared/.test(text))
+    return (await checkCluster(settings, settings.joined).then(sortedFindings)).warnings.filter(text =>
+      /broker 1|compared/.test(text),
+    )
   }
   deepStrictEqual(await warningsOf({}), [])
   const authorizer = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }

@@ -1,8 +1,10 @@
 /** `--check`, /readyz and node health report a node that cannot work, and recover with it. Kafka 4.4.0 with ACLs. */
+
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { sortedFindings } from '../../../src/core/fakes/sorted-findings.ts'
 import { ZERO_UUID } from '../../../src/core/uuid.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../../src/metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../src/metadata/authorizer.ts'
@@ -53,7 +55,7 @@ async function check(): Promise<string> {
   }
   const settings = parseSettings(new Map(Object.entries(file)))
   ok(settings.joined)
-  return (await checkCluster(settings, settings.joined)).problems.join('\n')
+  return (await checkCluster(settings, settings.joined).then(sortedFindings)).problems.join('\n')
 }
 
 async function healthSeenBy({ rest }: LockstepNode): Promise<string[]> {

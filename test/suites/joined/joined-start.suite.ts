@@ -2,11 +2,13 @@
  * A node's controller client against complete Apache Kafka 4.3.1: follows the metadata, becomes a broker, forwards
  * commands, survives a change of controller.
  */
+
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { sortedFindings } from '../../../src/core/fakes/sorted-findings.ts'
 import type { NewTopic } from '../../../src/metadata/controller-port.ts'
 import { topicByName } from '../../../src/metadata/metadata-image.ts'
 import { checkCluster } from '../../../src/node/joined/check-cluster.ts'
@@ -73,9 +75,9 @@ test('a check before joining finds that the cluster allows it, and registers not
     ]),
   )
   ok(settings.joined)
-  const report = await checkCluster(settings, settings.joined)
-  deepStrictEqual([report.problems, report.clusterId], [[], cluster.clusterId])
-  const { problems } = await checkCluster({ ...settings, nodeId: 1 }, settings.joined)
+  const report = await checkCluster(settings, settings.joined).then(sortedFindings)
+  deepStrictEqual(report.problems, [])
+  const { problems } = await checkCluster({ ...settings, nodeId: 1 }, settings.joined).then(sortedFindings)
   match(problems.join(), /node.id 1 is registered by another running process/)
 })
 

@@ -21,6 +21,7 @@ export const WATCHED_PATHS: Readonly<Record<string, readonly string[]>> = {
     'deploy/',
     'src/bin/',
     'src/node/',
+    'src/plan/',
     'package',
     'scripts/bootstrap',
     'scripts/build-package',

@@ -45,6 +45,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'conformance/moved-topics',
   'degraded/matrix-sample',
   'distribution/package',
+  'distribution/plan',
   'distribution/runbooks',
   'distribution/upgrade',
   'failback/failback-joined',
@@ -140,6 +141,8 @@ const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
 const INTO_KAFKA_3 = { LOCKSTEP_DESTINATION_VERSION: '3.9.2' }
 const FULL_COPY = { LOCKSTEP_LOCAL_BYTES: 'all' }
 const TAILS = { LOCKSTEP_LOCAL_BYTES: '2048' }
+/** Under continuous load, a smaller limit would allow one batch in flight for all partitions together. */
+const BUSY_TAILS = { LOCKSTEP_LOCAL_BYTES: '32768' }
 
 /** `SUITE+VARIANT` runs a suite again with these environment variables. */
 export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -148,7 +151,7 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   'client/client-migration+kafka-3': INTO_KAFKA_3,
   'client/client-mode+kafka-3': INTO_KAFKA_3,
   'degraded/matrix-sample+client': { LOCKSTEP_MODE: 'client' },
-  'failback/failback-joined+tails': TAILS,
+  'failback/failback-joined+tails': BUSY_TAILS,
   'failback/joined-restore+tails': TAILS,
   'failback/joined-reverse+tails': TAILS,
   'failover/joined-failover+tails': TAILS,
@@ -160,7 +163,7 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   'failover/promote+kafka-3': FROM_KAFKA_3,
   'joined/forwarding+kafka-3': INTO_KAFKA_3,
-  'joined/forwarding+tails': TAILS,
+  'joined/forwarding+tails': BUSY_TAILS,
   'joined/joined-chaos+full-copy': FULL_COPY,
   'joined/joined-differential+full-copy': FULL_COPY,
   'joined/joined-placement+kafka-3': { LOCKSTEP_CLUSTER_VERSION: '3.9.2' },

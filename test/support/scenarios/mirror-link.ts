@@ -44,6 +44,7 @@ export interface LinkData {
 
 /** A row of the answer to a verb (AlterMirrorsData). */
 export interface AlterMirrorRow {
+  readonly error_name?: string
   readonly mirror_topic_name: string
   readonly error_code: number | null
   readonly error_message: string | null

@@ -1,7 +1,9 @@
 // What `lockstep server --check` says of a secured cluster, and which connections broke there.
+
 import { ok } from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { sortedFindings } from '../../../src/core/fakes/sorted-findings.ts'
 import { checkCluster } from '../../../src/node/joined/check-cluster.ts'
 import { parseSettings } from '../../../src/node/settings.ts'
 import { NODE_ID, type SecuredCluster, type User } from './secured-cluster.ts'
@@ -25,7 +27,7 @@ export async function checkSecured(
     ]),
   )
   ok(settings.joined)
-  const { problems, warnings } = await checkCluster(settings, settings.joined)
+  const { problems, warnings } = await checkCluster(settings, settings.joined).then(sortedFindings)
   return { problems: problems.join('\n'), warnings: warnings.join('\n') }
 }
 

@@ -1,10 +1,11 @@
 /** Prints the readiness report and the result of a cutover. */
+import { durationText } from '../../../core/duration-text.ts'
 import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import { blockText, writableText } from '../../../rest/schemas/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printRows, printText, printWarnings } from '../../output.ts'
-import { counted, timeText } from '../../words.ts'
+import { counted } from '../../words.ts'
 
 const FINDINGS_SHOWN = 5
 
@@ -41,7 +42,7 @@ export function printCutover(context: CommandContext, { kind: _, metadata: __, .
       ],
       empty: '',
     })
-    terminal.out(`\nTime without writers: ${timeText(cutover.time_without_writers_ms ?? 0)}\n`)
+    terminal.out(`\nTime without writers: ${durationText(cutover.time_without_writers_ms ?? 0)}\n`)
     printText(terminal, `${writableText(cutover)} ${RESTART_CLIENTS} ${blockText(cutover)}`.trimEnd())
   }
   printWarnings(context, cutover.warnings)

@@ -1,11 +1,13 @@
 /** `lockstep cutover --status`: prints a link's last cutover and, after a success, its groups. It changes nothing. */
+
 import { RestFailure } from '../../../admin/rest-failure.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import type { CutoverData } from '../../../rest/schemas/cutover.ts'
 import type { CutoverGroupData } from '../../../rest/schemas/cutover-status.ts'
 import { blockText, hasEnded, resumedText } from '../../../rest/schemas/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printFacts, printRows, printWarnings } from '../../output.ts'
-import { dateText, grouped, timeText } from '../../words.ts'
+import { dateText, grouped } from '../../words.ts'
 
 const NAMES_SHOWN = 20
 
@@ -60,7 +62,7 @@ function factsOf(cutover: Omit<CutoverData, 'kind' | 'metadata'>): [string, stri
     ['Deadline', isRunning && state !== 'ROLLING_BACK' && deadlineMs !== undefined && `${dateText(deadlineMs)} UTC`],
     ['Waiting Because', isRunning && cutover.waiting_for],
     ['Rollback Cause', cutover.rollback_reason],
-    ['Time Without Writers', gapMs !== null && timeText(gapMs)],
+    ['Time Without Writers', gapMs !== null && durationText(gapMs)],
     ['Stranded Records', state === 'COMPLETED' && (stranded === null ? 'unknown' : grouped(stranded))],
   ]
   return facts.flatMap(([heading, text]) => (text ? [[heading, text]] : []))

@@ -1,9 +1,10 @@
 /** `lockstep group list` */
 
+import { durationText } from '../../../core/duration-text.ts'
 import type { LinkGroupData } from '../../../rest/schemas/groups.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows } from '../../output.ts'
-import { dateText, timeText } from '../../words.ts'
+import { dateText } from '../../words.ts'
 
 const COLUMNS: readonly Column<LinkGroupData>[] = [
   { heading: 'Group', key: 'group', fit: 'section', value: row => row.group_id },
@@ -31,7 +32,7 @@ const COLUMNS: readonly Column<LinkGroupData>[] = [
     heading: 'Age',
     key: 'age_ms',
     value: row => row.age_ms,
-    text: ({ age_ms: ageMs = null }) => (ageMs === null ? '' : timeText(ageMs)),
+    text: ({ age_ms: ageMs = null }) => (ageMs === null ? '' : durationText(ageMs)),
   },
 ]
 

@@ -1,11 +1,12 @@
 /** `lockstep link describe` */
 
+import { durationText } from '../../../core/duration-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { RecoveryPointData } from '../../../rest/schemas/recovery.ts'
 import { recoveryNotes } from '../../../rest/schemas/recovery-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printOne } from '../../output.ts'
-import { catchUpDetails, counted, orUnknown, timeText } from '../../words.ts'
+import { catchUpDetails, counted, orUnknown } from '../../words.ts'
 import { warnOfLinkProblems } from '../mirror-warnings.ts'
 import { healthColumns, linkColumns } from './list.ts'
 
@@ -23,12 +24,18 @@ const FOR_PEOPLE: readonly Column<{ link: LinkData }>[] = [
     value: row => row.link.bootstrap_servers?.join(', ') ?? 'unknown',
   },
   { heading: 'Max Lag', key: 'max_lag', value: row => orUnknown(row.link.max_lag, lag => counted(lag, 'record')) },
-  { heading: 'Max Time Lag', key: 'max_lag_ms', value: row => orUnknown(row.link.max_lag_ms, timeText) },
+  {
+    heading: 'Max Time Lag',
+    key: 'max_lag_ms',
+    value: ({ link }) =>
+      orUnknown(link.max_lag_ms, durationText) +
+      (link.active_lag ? ` (active mirrors: ${orUnknown(link.active_lag.max_lag_ms, durationText)})` : ''),
+  },
 ]
 
 function ageText(point: RecoveryPointData): string {
-  const notes = recoveryNotes(point, timeText)
-  return orUnknown(point.age_ms, timeText) + (notes.length > 0 ? ` (${notes.join('; ')})` : '')
+  const notes = recoveryNotes(point, durationText)
+  return orUnknown(point.age_ms, durationText) + (notes.length > 0 ? ` (${notes.join('; ')})` : '')
 }
 
 export const describeLink: CommandAction = async (context, [name = '']) => {

@@ -1,11 +1,13 @@
 /** What `link create` and `link preflight` send: the other end, its credentials and the properties. */
+
 import type { CreateLinkOptions } from '../../../admin/admin-client.ts'
 import { formatJaas } from '../../../core/jaas.ts'
 import type { PropertyOrigins } from '../../../core/property-origins.ts'
 import { type ConfigOptions, readConfigOptions } from '../../config-option.ts'
+import { type SelectionOptions, selectionConfigs } from '../../selection-options.ts'
 import { UsageError } from '../../usage-error.ts'
 
-export interface LinkOptions extends ConfigOptions {
+export interface LinkOptions extends ConfigOptions, SelectionOptions {
   readonly sourceCluster?: string
   readonly sourceBootstrapServer?: string
   readonly sourceApiKey?: string
@@ -39,6 +41,7 @@ export function linkRequest(options: LinkOptions): {
   request: CreateLinkOptions
 } {
   const { configs, origins } = readConfigOptions(options)
+  for (const [name, value] of selectionConfigs(options, configs)) configs.set(name, value)
   if (!configs.has('link.mode')) configs.set('link.mode', 'DESTINATION')
   const mode = (configs.get('link.mode') ?? '').toUpperCase()
   const other = OTHER_END[mode] ?? 'source'

@@ -1,22 +1,13 @@
 /** `lockstep link preflight` */
+
 import { linkBody } from '../../../admin/admin-client.ts'
 import { withOrigins } from '../../../core/property-origins.ts'
+import type { LinkPreflight } from '../../../rest/schemas/preflight.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printData, printRows } from '../../output.ts'
 import { type LinkOptions, linkRequest } from './link-request.ts'
 
-/** As POST …/links:preflight answers. */
-interface Preflight {
-  readonly ok: boolean
-  readonly results: readonly Check[]
-}
-
-interface Check {
-  readonly name: string
-  readonly state: 'PASSED' | 'WARNING' | 'FAILED' | 'SKIPPED'
-  readonly message: string
-  readonly hint: string | null
-}
+type Check = LinkPreflight['results'][number]
 
 const COLUMNS: readonly Column<Check>[] = [
   { heading: 'Check', key: 'name', value: row => row.name },
@@ -29,7 +20,7 @@ export const preflightLink: CommandAction<LinkOptions> = async (context, [name],
   const query = { link_name: name }
   const { request, origins } = linkRequest(options)
   const body = linkBody(request)
-  const { ok, results: checks } = await context.rest.post<Preflight>('/links:preflight', { query, body })
+  const { ok, results: checks } = await context.rest.post<LinkPreflight>('/links:preflight', { query, body })
   const results = checks.map(check =>
     check.name === 'PROPERTIES' ? { ...check, message: withOrigins(check.message, origins) } : check,
   )

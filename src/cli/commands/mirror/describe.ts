@@ -1,12 +1,13 @@
 /** `lockstep mirror describe` */
 
+import { durationText } from '../../../core/duration-text.ts'
 import { RETRIED_RECORDS } from '../../../core/mirror-actions.ts'
 import { mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { trafficText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printFacts, printRows, printText } from '../../output.ts'
-import { catchUpDetails, counted, dateText, grouped, timeText } from '../../words.ts'
+import { catchUpDetails, counted, dateText, grouped } from '../../words.ts'
 import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 import { lagText } from './list.ts'
 import { printSplitTransactions } from './split-transactions.ts'
@@ -48,7 +49,7 @@ const TIME_LAG: Column<Row> = {
   heading: 'Time Lag',
   key: 'lag_ms',
   value: row => row.lag?.lag_ms,
-  text: row => lagText(row.mirror, row.lag?.lag_ms, timeText),
+  text: row => lagText(row.mirror, row.lag?.lag_ms, durationText),
 }
 
 const STRANDED: Column<Row> = {
@@ -100,7 +101,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   const isShown = (text: string): boolean =>
     reasons.some(({ message }) => message.includes(text) || text.includes(message))
   if (mirror.catch_up) note(`Catch-up: ${catchUpDetails(mirror.catch_up)}`)
-  if (mirror.produce_traffic) note(trafficText(mirror.produce_traffic, timeText))
+  if (mirror.produce_traffic) note(trafficText(mirror.produce_traffic, durationText))
   for (const { partition, reason } of lags)
     if (reason !== null && !mirror.reason?.includes(reason) && !isShown(reason))
       note(`Partition ${partition}: ${reason}`)
@@ -128,6 +129,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
 
 function reversalText(reversal: NonNullable<MirrorData['reversal']>): string {
   const { read_only_ms: ms, aborted_transactions: aborted } = reversal
-  const window = ms === null ? '' : `. Writes were blocked for ${ms} ms; ${counted(aborted, 'transaction')} aborted.`
+  const window =
+    ms === null ? '' : `. Writes were blocked for ${durationText(ms)}; ${counted(aborted, 'transaction')} aborted.`
   return `Remote cluster: ${peerText(reversal)}${window}`
 }

@@ -1,12 +1,13 @@
 /** `lockstep mirror list` */
 
+import { durationText } from '../../../core/duration-text.ts'
 import { lagOf, mirrorHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { recordRateText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
-import { dateText, grouped, orUnknown, timeText } from '../../words.ts'
+import { dateText, grouped, orUnknown } from '../../words.ts'
 import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 
 const COLUMNS: readonly Column<MirrorData>[] = [
@@ -54,7 +55,7 @@ const SCREEN_COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Since (UTC)', key: 'since', fit: 3, value: mirror => dateText(mirror.state_time_ms).slice(0, -3) },
   { heading: 'Partitions', key: 'partitions', fit: 2, value: mirror => mirror.num_partitions },
   lagColumn('Max Lag', maxLag, grouped),
-  lagColumn('Time Lag', mirror => mirror.lag_ms, timeText),
+  lagColumn('Time Lag', mirror => mirror.lag_ms, durationText),
 ]
 
 const SOURCE_TOPIC: Column<MirrorData> = {

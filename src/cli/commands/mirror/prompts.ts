@@ -1,9 +1,10 @@
 /** The confirmation prompts of mirror actions, which state the impact that a dry run found. */
 
+import { durationText } from '../../../core/duration-text.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { hasUnknownLag } from '../../../rest/schemas/health-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
-import { byteText, counted, timeText } from '../../words.ts'
+import { byteText, counted } from '../../words.ts'
 
 /** Returns sentences, with false for those that do not apply. */
 type Prompt = (rows: readonly AlterRow[], options: MirrorActionOptions & { link: string }) => (string | false)[]
@@ -26,7 +27,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
       `Failing over ${counted(mirrors.length, 'mirror topic')} of link "${link}": mirroring stops permanently.`,
     mirrors.length > 0 && `At the last known lag, ${lagText(mirrors)} of the source will be missing here.`,
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
-    ageMs > 0 && `Group offsets are up to ${timeText(ageMs)} old.`,
+    ageMs > 0 && `Group offsets are up to ${durationText(ageMs)} old.`,
     repeats > 0 && `Groups will repeat ${counted(repeats, 'record')} that they had committed.`,
     transactions > 0 && `${counted(transactions, 'open transaction')} will be aborted.`,
     !keepRetention && retentionText(mirrors),

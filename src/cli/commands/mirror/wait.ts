@@ -1,5 +1,7 @@
 /** `--wait`: follows mirror topics until all are in an end state, with a line for each topic. */
+
 import { MirrorWaitFailed } from '../../../admin/wait-for-mirrors.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import { type MirrorAction, mirrorActions } from '../../../core/mirror-actions.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
@@ -26,7 +28,7 @@ function blockedWritesText(mirrors: readonly MirrorData[]): string {
   const longest = mirrors.reduce((a, b) => (blockedMs(b) > blockedMs(a) ? b : a))
   const aborted = mirrors.reduce((sum, { reversal }) => sum + (reversal?.aborted_transactions ?? 0), 0)
   const ofMany = mirrors.length > 1 ? ` at most (${longest.mirror_topic_name})` : ''
-  return `Writes were blocked for ${blockedMs(longest)} ms${ofMany}; ${counted(aborted, 'transaction')} aborted.\n`
+  return `Writes were blocked for ${durationText(blockedMs(longest))}${ofMany}; ${counted(aborted, 'transaction')} aborted.\n`
 }
 
 async function followUntil(

@@ -207,6 +207,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     } catch (error) {
       const reason = messageOf(error)
       if (this.#changesCodec(error)) return { kind: 'retry', reason: GZIP_FALLBACK, retryWithinMs: 0 }
+      if (error instanceof LogDamaged) return { kind: 'fatal', reason, isForeignWrite: true }
       if (isFatal(error) || error instanceof BatchError) return { kind: 'fatal', reason }
       return { kind: 'retry', reason, retryWithinMs: this.#retryWithinMs(error) }
     }
@@ -334,7 +335,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       await this.#queue.run(() => work(supervisor))
       return this.state()
     } catch (error) {
-      if (isFatal(error)) supervisor?.fail(error.message)
+      if (isFatal(error)) supervisor?.fail(error.message, error instanceof LogDamaged)
       throw error
     }
   }

@@ -76,21 +76,21 @@ test('an empty topic costs nothing', async () => {
 })
 
 test('the cost of start offsets is bound by the largest partition, and by the brokers', () => {
-  match(statement({ startOffsets: [1e9] }), /1,000,000,000 fillers.* about 100 s and 1,390 MB per replica/)
-  match(statement({ startOffsets: Array(30).fill(1e9) }), /about 17 minutes and 42 GB per replica/)
+  match(statement({ startOffsets: [1e9] }), /1,000,000,000 fillers.* about 1 min 40 s and 1,390 MB per replica/)
+  match(statement({ startOffsets: Array(30).fill(1e9) }), /about 16 min 40 s and 42 GB per replica/)
 })
 
 test('the cost of gaps depends on the filler', () => {
-  match(statement({ sample: sparse }), /with markers takes about 14 hours and 78 GB/)
-  match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 137 days/)
+  match(statement({ sample: sparse }), /with markers takes about 13 h 53 min and 78 GB/)
+  match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 136 d 3 h/)
   const policy = { gaps: 'markers', tombstones: true } as const
-  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 12 minutes and 3 GB/)
+  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 11 min 55 s and 3 GB/)
 })
 
 test('many small gaps take longer at a distant destination', () => {
   const sample = { ...dense, gapOffsets: 100_000, gaps: 100_000 }
-  match(statement({ sample }), /with markers takes about 17 minutes/)
-  match(statement({ sample }, { roundTripMs: 50 }), /with markers takes about 6 hours/)
+  match(statement({ sample }), /with markers takes about 16 min 45 s/)
+  match(statement({ sample }, { roundTripMs: 50 }), /with markers takes about 5 h 43 min/)
 })
 
 test('a topic with gaps cannot be exact without a filler, and one without gaps only until it has one', () => {

@@ -1,4 +1,5 @@
 /** The statement of a dry run: whether a mirror can be exact, and what its first copy costs the destination. */
+import { durationText } from '../../../core/duration-text.ts'
 import type { FillPolicy } from '../append/writer-ports.ts'
 import { MARKER_EFFECTS } from './marker-effects.ts'
 import { type SourceSample, sum } from './source-sample.ts'
@@ -70,37 +71,53 @@ function gapRemedy({ policy, mayWriteMarkers }: FillAbilities): string | undefin
   return "To fill gaps, grant the nodes' principal Alter on the cluster, or set lockstep.client.gap.fill=transactions"
 }
 
+export interface FillCost {
+  readonly seconds: number
+  /** Per replica. */
+  readonly bytes: number
+}
+
 /** A leader validates the fillers of one partition on one core. */
-function startCost(startOffsets: readonly number[], { brokers, fillOffsetsPerSecond }: FillAbilities): string {
+export function startFill(startOffsets: readonly number[], { brokers, fillOffsetsPerSecond }: FillAbilities): FillCost {
   const fillers = sum(startOffsets)
-  const largest = startOffsets.reduce((a, b) => Math.max(a, b))
+  const largest = startOffsets.reduce((a, b) => Math.max(a, b), 0)
   const seconds = Math.max(
     largest / Math.min(FILLERS_PER_CORE_SECOND, fillOffsetsPerSecond),
     fillers / (fillOffsetsPerSecond * brokers),
   )
-  return (
-    `Reaching its start offsets takes ${counted(fillers)} fillers, which are then deleted: ` +
-    `about ${duration(seconds)} and ${size(fillers * FILLER_BYTES)} per replica. Start consumers afterwards.`
-  )
+  return { seconds, bytes: fillers * FILLER_BYTES }
 }
 
-function gapCost({ sample, isCompacted }: PlannedCopy, abilities: FillAbilities): string {
-  const { policy, brokers, roundTripMs, markersPerSecond } = abilities
+export function gapFill(
+  { sample, isCompacted }: Pick<PlannedCopy, 'sample' | 'isCompacted'>,
+  { policy, brokers, roundTripMs, markersPerSecond }: FillAbilities,
+): FillCost & { readonly fillers: string } {
   const { gapOffsets, gaps, largestShare } = sample
-  const cost = (fillers: string, seconds: number, bytesEach: number): string =>
-    `Filling about ${counted(gapOffsets)} offsets in ${counted(gaps)} offset gaps with ${fillers} takes ` +
-    `about ${duration(seconds)} and ${size(gapOffsets * bytesEach)} per replica.`
+  const ofLargest = gapOffsets * largestShare
   if (isCompacted && policy.tombstones)
-    return (
-      `${cost('tombstones', (gapOffsets * largestShare) / TOMBSTONES_PER_SECOND, TOMBSTONE_BYTES)} ` +
-      'Consumers see them as deletions, and the mirror cannot be stopped, until compaction has removed them.'
-    )
+    return { fillers: 'tombstones', seconds: ofLargest / TOMBSTONES_PER_SECOND, bytes: gapOffsets * TOMBSTONE_BYTES }
+  const bytes = gapOffsets * MARKER_BYTES
   if (policy.gaps === 'transactions')
-    return cost('empty transactions', (gapOffsets * largestShare) / TRANSACTIONS_PER_SECOND, MARKER_BYTES)
+    return { fillers: 'empty transactions', seconds: ofLargest / TRANSACTIONS_PER_SECOND, bytes }
   const markerSeconds = (gapOffsets * Math.max(largestShare, 1 / brokers)) / markersPerSecond
   // Each of the two requests also waits for the followers, which are taken to be as far away as this node.
   const gapMs = GAP_MS + (brokers > 1 ? 4 : 2) * roundTripMs
-  return cost('markers', markerSeconds + (gaps * largestShare * gapMs) / 1000, MARKER_BYTES)
+  return { fillers: 'markers', seconds: markerSeconds + (gaps * largestShare * gapMs) / 1000, bytes }
+}
+
+const costText = ({ seconds, bytes }: FillCost): string => `about ${duration(seconds)} and ${size(bytes)} per replica`
+
+const startCost = (startOffsets: readonly number[], abilities: FillAbilities): string =>
+  `Reaching its start offsets takes ${counted(sum(startOffsets))} fillers, which are then deleted: ` +
+  `${costText(startFill(startOffsets, abilities))}. Start consumers afterwards.`
+
+function gapCost(copy: PlannedCopy, abilities: FillAbilities): string {
+  const { gapOffsets, gaps } = copy.sample
+  const { fillers, ...cost } = gapFill(copy, abilities)
+  const text = `Filling about ${counted(gapOffsets)} offsets in ${counted(gaps)} offset gaps with ${fillers} takes ${costText(cost)}.`
+  return fillers === 'tombstones'
+    ? `${text} Consumers see them as deletions, and the mirror cannot be stopped, until compaction has removed them.`
+    : text
 }
 
 const counted = (value: number): string => value.toLocaleString('en-US')
@@ -116,5 +133,4 @@ const size = (bytes: number): string =>
     ['bytes', 'kB', 'MB', 'GB', 'TB'].map((unit, power) => [unit, 1000 ** power]),
   )
 
-const duration = (seconds: number): string =>
-  scaled(seconds, Object.entries({ s: 1, minutes: 60, hours: 3600, days: 86_400 }))
+const duration = (seconds: number): string => durationText(Math.ceil(seconds) * 1000)

@@ -2,7 +2,14 @@
 import type { MirrorLog, MirrorLogState } from '../../ports/index.ts'
 
 /** Retrying cannot help, and could misplace records. */
-export class FatalAppend extends Error {}
+export class FatalAppend extends Error {
+  readonly isForeignWrite: boolean
+
+  constructor(message: string, isForeignWrite = false) {
+    super(message)
+    this.isForeignWrite = isForeignWrite
+  }
+}
 
 export class DeferredAppend extends Error {
   readonly retryWithinMs: number
@@ -25,6 +32,6 @@ export async function appendBatches(
     leaderEpoch: expected.leaderEpoch,
     nextOffset,
   })
-  if (result.kind === 'fatal') throw new FatalAppend(result.reason)
+  if (result.kind === 'fatal') throw new FatalAppend(result.reason, result.isForeignWrite)
   if (result.kind === 'retry') throw new DeferredAppend(result.reason, result.retryWithinMs)
 }

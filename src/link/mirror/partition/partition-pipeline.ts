@@ -6,6 +6,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { Random } from '../../../core/random.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import { beginLog, type FetchSink, type MirrorLog, type SourceFetcher } from '../../ports/index.ts'
+import type { MirrorTopicError } from '../../state/records/mirror-topic-state.ts'
 import type { PartitionMetrics } from './partition-metrics.ts'
 
 export interface PipelineSink extends FetchSink {
@@ -25,7 +26,7 @@ export interface PartitionPipelineOptions {
   readonly compareTail: (log: MirrorLog, fromOffset: number, signal: AbortSignal) => Promise<string | undefined>
   readonly sourceTimestampAt: (offset: number, signal: AbortSignal) => Promise<number>
   /** Resolves when the failure is durable, or `signal` has aborted. */
-  readonly fail: (reason: string, signal: AbortSignal) => Promise<void>
+  readonly fail: (failure: { error: MirrorTopicError; reason: string }, signal: AbortSignal) => Promise<void>
   readonly clock: Clock
   readonly random: Random
 }
@@ -138,11 +139,11 @@ export class PartitionPipeline {
       signal,
       compareTail: fromOffset => compareTail(log, fromOffset, signal),
       sourceTimestampAt: offset => sourceTimestampAt(offset, signal),
-      fail(reason) {
+      fail(reason, isForeignWrite) {
         metrics.transientError = reason
         if (isFailing) return
         isFailing = true
-        void fail(reason, signal).finally(() => {
+        void fail({ error: isForeignWrite ? 'FOREIGN_WRITE' : 'UNKNOWN', reason }, signal).finally(() => {
           isFailing = false
         })
       },

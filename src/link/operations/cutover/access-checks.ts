@@ -1,12 +1,13 @@
 /** The readiness checks of ACLs, users and the write block. */
 
+import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
 import { aclOperations, aclResourceTypes, aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls } from '../../ports/index.ts'
 import { sharesResource } from '../../tasks/acls/withheld-acls.ts'
 import { denyWrites, withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
-import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
+import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
 import { hasAcl } from './write-block.ts'
 
 /** All but the ACLs of other topics. An ACL does not say which groups and transactional ids belong to a topic. */

@@ -1,11 +1,12 @@
 /** The readiness check of the producers that a write block would not stop, or would stop without an error. */
+import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { AclBinding, ClusterAcls } from '../../ports/index.ts'
 import { limits } from '../../tasks/acls/withheld-acls.ts'
 import { denyWrites } from '../../tasks/acls/write-block-acls.ts'
-import { type CutoverLink, finding } from './cutover-link.ts'
+import type { CutoverLink } from './cutover-link.ts'
 import { hasAcl } from './write-block.ts'
 
 const IAM =

@@ -1,7 +1,6 @@
 /** What the readiness checks and the steps of a cutover use of one running link. */
 import type { Clock } from '../../../core/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { Finding } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
@@ -60,9 +59,3 @@ export const hasBegunToStop = ({ state, stopping }: MirrorRecord): boolean =>
   state === 'PENDING_STOPPED' || state === 'STOPPED' || stopping !== undefined
 
 export const sourceTopicsOf = ({ mirrors }: CutoverLink): string[] => mirrors.map(({ sourceTopic }) => sourceTopic)
-
-export const finding = (status: Finding['status'], subject: string, message: string): Finding => ({
-  status,
-  subject,
-  message,
-})

@@ -1,5 +1,6 @@
 /** The work of a cutover in each state. A step is polled until it returns the next state, and is safe to repeat. */
 
+import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
@@ -74,7 +75,7 @@ export const mayRollBack = ({ mirrors }: Pick<CutoverLink, 'mirrors'>, cutover: 
 function awaitDirectWriters({ forwarding, clock }: CutoverLink, { quietPeriodMs }: CutoverRecord): StepResult {
   const topic = forwarding?.writtenDirectly(quietPeriodMs)
   if (topic === undefined) return { state: 'DRAINING', writesEndedMs: clock.nowMs() }
-  return `source topic "${topic}" may have received direct writes in the last ${quietPeriodMs} ms`
+  return `source topic "${topic}" may have received direct writes in the last ${durationText(quietPeriodMs)}`
 }
 
 /** Producers still write in this state, so observing them adds nothing to the time without writers. */
@@ -93,7 +94,7 @@ async function prepare(link: DrivenLink, cutover: CutoverRecord, pace: WriterPac
   const hasElapsed = link.forwarding !== undefined && link.forwarding.writtenDirectly(quietPeriodMs) === undefined
   if (cutover.mayShortenQuietPeriod && !hasElapsed && link.clock.nowMs() + quietPeriodMs >= cutover.deadlineMs)
     throw new CutoverFailure(
-      `The quiet period of ${quietPeriodMs} ms cannot elapse before the timeout, so no producer was blocked. ` +
+      `The quiet period of ${durationText(quietPeriodMs)} cannot elapse before the timeout, so no producer was blocked. ` +
         'Raise --timeout.',
     )
   return {

@@ -332,6 +332,6 @@ test('the readiness report of a source with a silent leader ends after default.a
   silence.resolve()
   equal(ready, false)
   deepEqual(checks[0]?.findings, [
-    { status: 'FAILED', subject: 'west', message: 'The mirrors check could not run: no response within 65000 ms' },
+    { status: 'FAILED', subject: 'west', message: 'The mirrors check could not run: no response within 1 min 5 s' },
   ])
 })

@@ -6,7 +6,9 @@
 import { abortable, onAbort } from '../../../core/abort.ts'
 import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type {
@@ -57,7 +59,6 @@ import {
   type CutoverForwarding,
   type CutoverLink,
   cutoverQueue,
-  finding,
   hasBegunToStop,
   QUIET_PERIOD_MS,
   TIMEOUT_MS,
@@ -367,7 +368,9 @@ export class Cutovers implements CutoversApi {
     const deadlineMs = Math.min(cutover.deadlineMs, isHolding ? cutover.writesEndedMs + holdLimitMs(cutover) : Infinity)
     if (isReversible() && clock.nowMs() >= deadlineMs) {
       const event =
-        deadlineMs < cutover.deadlineMs ? `held forwarded producers for ${holdLimitMs(cutover)} ms` : 'timed out'
+        deadlineMs < cutover.deadlineMs
+          ? `held forwarded producers for ${durationText(holdLimitMs(cutover))}`
+          : 'timed out'
       return await giveUp(`It ${event} in ${cutover.state}: ${this.#waitingFor.get(linkId) ?? 'the step had not run'}.`)
     }
     // A previous coordinator made the decision to promote, and the source may have changed since.
@@ -407,7 +410,7 @@ export class Cutovers implements CutoversApi {
       if (interrupt.signal.reason !== TIMED_OUT) return 'the current step is ending'
       const waitedMs = clock.nowMs() - startMs
       const before = waitedMs < SILENCE_MS ? this.#waitingFor.get(linkId) : undefined
-      return before ?? `a request has had no response for ${waitedMs} ms`
+      return before ?? `a request has had no response for ${durationText(waitedMs)}`
     } finally {
       timer.cancel()
       forget()

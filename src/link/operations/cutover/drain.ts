@@ -5,6 +5,7 @@
  */
 
 import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
+import { finding } from '../../../core/findings.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { CutoverRecord, Finding } from '../../api/cutover-api.ts'
@@ -12,7 +13,7 @@ import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-bat
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { denialHints } from '../../remote/topics/grant-hint.ts'
 import { withDeadline } from '../../state/deadline.ts'
-import { CutoverFailure, type CutoverLink, type DrivenLink, finding, sourceTopicsOf } from './cutover-link.ts'
+import { CutoverFailure, type CutoverLink, type DrivenLink, sourceTopicsOf } from './cutover-link.ts'
 import { schemaBlockers } from './schema-checks.ts'
 import { readingGroups } from './source-groups.ts'
 import { checkBlock } from './write-block.ts'

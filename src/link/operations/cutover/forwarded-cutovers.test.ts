@@ -155,7 +155,7 @@ for (const request of [plain, blocking]) {
     const heldMs = await run(40)
     ok(heldMs >= 29_000 && heldMs <= 31_000, String(heldMs))
     deepEqual([view().state, isHeld(), fixture.source.admin.acls], ['ROLLED_BACK', false, []])
-    match(view().rollbackReason ?? '', /^It held forwarded producers for 30000 ms in DRAINING: .* behind the source/)
+    match(view().rollbackReason ?? '', /^It held forwarded producers for 30 s in DRAINING: .* behind the source/)
   })
 }
 

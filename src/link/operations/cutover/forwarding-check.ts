@@ -1,5 +1,7 @@
 /** The readiness check of a link that forwards produce requests: whether producers can move, and which have not. */
+
 import { unwritableOf } from '../../../core/cluster-metadata.ts'
+import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { MirrorView } from '../../api/engine-api.ts'
@@ -7,7 +9,7 @@ import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'
 import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import { denialHints } from '../../remote/topics/grant-hint.ts'
-import { type CutoverLink, finding, sourceTopicsOf } from './cutover-link.ts'
+import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
 
 const UNKNOWN =
   'It is not known whether producers still write to the source directly. ' +

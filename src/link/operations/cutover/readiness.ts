@@ -2,7 +2,9 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { finding, worstFirst } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverRecord, CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
@@ -17,7 +19,7 @@ import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
 import { checkBlockReach } from './block-reach.ts'
-import { type CutoverLink, finding, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
+import { type CutoverLink, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
 import { checkSourceTopics } from './drain.ts'
 import { checkForwarding } from './forwarding-check.ts'
 import { checkSchemas } from './schema-checks.ts'
@@ -45,7 +47,6 @@ const MARGIN_MS = 5000
 const TIMEOUT_MS_MIN = 10_000
 const BLOCKER_POLLS = 8
 const BLOCKER_POLL_MS = 500
-const WORST_FIRST = ['FAILED', 'WARNING', 'INFO']
 const FINAL_SYNCS = new Set<string>(tasksWhere(row => row.isFinalSync))
 /** In these states, a group would not resume at its source offset. */
 export const UNSYNCABLE: ReadonlySet<string> = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
@@ -65,7 +66,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     const findings = await withDeadline(link.clock, timeoutMs, () => link.source.whileResponding(check)).catch(
       error => [finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`)],
     )
-    findings.sort((a, b) => WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status))
+    findings.sort(worstFirst)
     return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
   }
   const preview = link.previewPromote({ isPoll: false })
@@ -137,9 +138,8 @@ function checkLink({ view, mirrorViews, coming }: CheckedLink): Finding[] {
   const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
   const tasks = view.tasks.filter(({ name }) => name !== 'SchemaSync')
   return tasks.flatMap(({ name, errors }) =>
-    errors.map(({ code, message }) => {
-      const isOfOtherTopic = otherTopics.has(/^(?:topic )?(\S+): /.exec(message)?.[1] ?? '')
-      const blocksPromote = FINAL_SYNCS.has(name) && code !== 'INVALID_REQUEST_ERROR' && !isOfOtherTopic
+    errors.map(({ code, message, topic = '' }) => {
+      const blocksPromote = FINAL_SYNCS.has(name) && code !== 'INVALID_REQUEST_ERROR' && !otherTopics.has(topic)
       return finding(blocksPromote ? 'FAILED' : 'WARNING', name, message)
     }),
   )
@@ -202,8 +202,8 @@ function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number, preview: reado
       )
     }
     const records = view.lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
-    const text = `The last known lag is ${records} records. The mirror was last in sync ${view.lagMs} ms ago`
-    if (view.lagMs > maxLagMs) return finding('FAILED', topic, `${text} (limit ${maxLagMs} ms).`)
+    const text = `The last known lag is ${records} records. The mirror was last in sync ${durationText(view.lagMs)} ago`
+    if (view.lagMs > maxLagMs) return finding('FAILED', topic, `${text} (limit ${durationText(maxLagMs)}).`)
     if (unconfirmed.has(topic)) return finding('WARNING', topic, `${text}, but the source has not confirmed that.`)
     return records > 0 ? finding('INFO', topic, `${text}.`) : []
   })
@@ -226,7 +226,7 @@ function checkQuietPeriod(
   if (forwarding && forwarding.writtenDirectly(quietPeriodMs) === undefined) return []
   const observes = mayShrink && !forwarding && timeoutMs >= OBSERVING_TIMEOUT_MS_MIN
   if (timeoutMs > quietPeriodMs + (observes ? OBSERVATION_MS : 0)) return []
-  const problem = `The quiet period of ${quietPeriodMs} ms cannot elapse within the timeout of ${timeoutMs} ms`
+  const problem = `The quiet period of ${durationText(quietPeriodMs)} cannot elapse within the timeout of ${durationText(timeoutMs)}`
   const condition = observes ? ', unless steady producers shorten it' : ''
   return [finding(observes ? 'WARNING' : 'FAILED', view.name, `${problem}${condition}. Raise --timeout.`)]
 }

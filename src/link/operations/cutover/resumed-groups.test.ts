@@ -44,7 +44,7 @@ test('a silent or loading coordinator, an offline partition and expired offsets 
       ['fine', true, 3, null],
       ['loading', null, null, 'the coordinator is loading'],
       ['offline', true, null, 'no leader'],
-      ['silent', null, null, 'no response within 3000 ms'],
+      ['silent', null, null, 'no response within 3 s'],
     ],
   )
 })

@@ -1,7 +1,8 @@
 /** What the readiness report and the steps of a cutover read from schema sync. */
+import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
-import { type CutoverLink, finding } from './cutover-link.ts'
+import type { CutoverLink } from './cutover-link.ts'
 
 /** Topics with the same blocker share a finding. */
 export function schemaBlockers({ schemas, mirrors }: CutoverLink): Finding[] {

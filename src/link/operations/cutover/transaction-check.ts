@@ -1,10 +1,11 @@
 /** The readiness check of open transactions. A cutover waits for each, so one that does not end makes it time out. */
 
 import { sleep } from '../../../core/clock.ts'
+import { finding } from '../../../core/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { SourceTransaction } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { type CutoverLink, finding } from './cutover-link.ts'
+import type { CutoverLink } from './cutover-link.ts'
 
 /** A transaction that was written this recently is in use. */
 const IN_USE_MS = 1000

@@ -2,12 +2,14 @@
  * The readiness check of the transactional ids that write to the source topics. A cutover moves no state of the
  * transaction coordinator, which matters to an application that has stored a producer id.
  */
+
 import { messageOf } from '../../../core/errors.ts'
+import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { TransactionalWriters } from '../../ports/index.ts'
 import { grantHint } from '../../remote/topics/grant-hint.ts'
-import { type CutoverLink, finding } from './cutover-link.ts'
+import type { CutoverLink } from './cutover-link.ts'
 
 export const TRANSACTIONAL_ID_CONSEQUENCE: string =
   'A transactional id gets a new producer id at the destination, so a transaction of the source cannot be resumed ' +

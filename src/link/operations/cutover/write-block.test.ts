@@ -357,7 +357,7 @@ test('a quiet period that cannot elapse is predicted before any producer is bloc
   const fixture = await mirroring()
   await run(fixture, 65)
   for (const request of [blocking, { selection: blocking.selection }])
-    await rejects(begin(fixture, { ...request, timeoutMs: 8000 }), /not ready.*quiet period of 10000 ms cannot elapse/)
+    await rejects(begin(fixture, { ...request, timeoutMs: 8000 }), /not ready.*quiet period of 10 s cannot elapse/)
   write(fixture)
   await run(fixture, 3)
   const request = { ...blocking, timeoutMs: 10_000 }

@@ -14,14 +14,18 @@ import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 import { writeWarnings } from './write-warnings.ts'
 
+type Changes = readonly LinkConfigChange[]
+
 /** Resolves when the new properties are in effect. Rejects, and changes nothing, if any of them is invalid. */
 export async function alterLinkConfigs(
   context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes' | 'runtime'>,
-  subject: { link: string; changes: readonly LinkConfigChange[] },
+  subject: { link: string; changes: Changes | ((present: LinkRecord['configs']) => Changes) },
   options: { validateOnly: boolean },
 ): Promise<AlterLinkReport> {
   const link = requireLink(context, subject.link)
-  const decide = (current: LinkRecord): AlteredConfigs => decided(current, subject.changes, context)
+  const changesTo = ({ configs }: LinkRecord): Changes =>
+    typeof subject.changes === 'function' ? subject.changes(configs) : subject.changes
+  const decide = (current: LinkRecord): AlteredConfigs => decided(current, changesTo(current), context)
   let altered = decide(link)
   await assertNodesSupport(context, altered.configs.overrides, link.configs)
   if (!options.validateOnly) {
@@ -32,7 +36,7 @@ export async function alterLinkConfigs(
         : { ...current, configs: altered.configs.overrides }
     })
     if (!updated) throw linkError('LINK_NOT_FOUND', { link: link.name })
-    const keys = subject.changes.map(({ name }) => name)
+    const keys = changesTo(link).map(({ name }) => name)
     context.logger.info('link properties changed', { link: link.name, keys, cleared: altered.cleared })
     await context.reconcile()
   }
@@ -43,7 +47,7 @@ export async function alterLinkConfigs(
 
 function decided(
   link: LinkRecord,
-  changes: readonly LinkConfigChange[],
+  changes: Changes,
   { secrets, destination, desired }: Pick<OperationContext, 'secrets' | 'destination' | 'desired'>,
 ): AlteredConfigs {
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })

@@ -1,8 +1,9 @@
 /** The checks that precede the creation of a link. The preflight runs the same checks. */
 
 import { OperationalError } from '../../../core/errors.ts'
+import type { Finding } from '../../../core/findings.ts'
 import { isUuid, type Uuid } from '../../../core/uuid.ts'
-import { CheckList, type LinkCheck } from '../../api/check-list.ts'
+import { CheckList } from '../../api/check-list.ts'
 import type { CreateLinkRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { connectionSettings, tunnelSettings } from '../../config/connection-settings.ts'
@@ -124,7 +125,7 @@ async function checkSource(
 export async function preflightLink(
   context: Context & Pick<OperationContext, 'nodes'>,
   request: CreateLinkRequest,
-): Promise<LinkCheck[]> {
+): Promise<Finding[]> {
   await context.journal.certain()
   let planned: PlannedLink
   try {

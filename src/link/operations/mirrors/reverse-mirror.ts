@@ -135,7 +135,7 @@ async function assertReversible(
   if (schemas) throw refuse(schemas.message)
   const configError = runtime
     .task('TopicConfigsSync')
-    ?.errors.find(({ code, message }) => code === 'INTERNAL_ERROR' && message.startsWith(`${record.mirrorTopic}: `))
+    ?.errors.find(({ code, topic }) => code === 'INTERNAL_ERROR' && topic === record.mirrorTopic)
   if (configError) throw refuse(`its configs cannot be synced: ${configError.message}`)
   const { blocker } = await previewRelease(destination, record)
   if (blocker !== undefined) throw refuse(blocker)

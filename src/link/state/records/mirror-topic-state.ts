@@ -207,6 +207,7 @@ export const mirrorTopicErrors = [
   'AUTHORIZATION_ERROR',
   'CORRUPT_BATCH',
   'UNALIGNED_BATCH',
+  'FOREIGN_WRITE',
 ] as const
 
 export type MirrorTopicError = (typeof mirrorTopicErrors)[number]

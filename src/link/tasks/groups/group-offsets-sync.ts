@@ -52,7 +52,7 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   const writeProblems = new Map<string, string>()
   await inWaves(found.groups, group =>
     writeGroup(parts, group, topics).catch(error => {
-      errors.push(taskErrorOf(error, `group ${group.group}`))
+      errors.push(taskErrorOf(error, { group: group.group }))
       writeProblems.set(group.group, messageOf(error))
     }),
   )

@@ -69,7 +69,7 @@ export async function keepGroupOffsets(
       await writeGroup(parts, { group, sourceGroup, wanted, waiting: [] }, topics)
     } catch (error) {
       signal.throwIfAborted()
-      errors.push(taskErrorOf(error, `group ${group}`))
+      errors.push(taskErrorOf(error, { group }))
     }
   })
   return errors

@@ -116,7 +116,7 @@ export async function logsOf(
         )
         logs.set(topic.topic, new Map(states))
       } catch (error) {
-        failed.set(topic.topic, taskErrorOf(error, `topic ${topic.topic}`))
+        failed.set(topic.topic, taskErrorOf(error, { topic: topic.topic }))
       }
     }),
   )

@@ -35,17 +35,16 @@ export async function syncUnits(
   return units.map(unit => blocked.get(unit) ?? [])
 }
 
-/** A task error starts with its subject, which is a topic or a group. */
+/** A mirror has the errors of its topic, and of the groups that read it. */
 function attribute(
   errors: readonly TaskError[],
   groupStates: Pick<GroupSyncStates, 'all'>,
 ): (record: MirrorRecord) => TaskError[] {
-  const bySubject = Map.groupBy(errors, ({ message }) => message.split(': ', 1)[0])
+  const byTopic = Map.groupBy(errors, ({ topic }) => topic)
+  const byGroup = Map.groupBy(errors, ({ group }) => group)
   const offsets = Map.groupBy(groupStates.all(), ({ topic }) => topic)
-  return ({ sourceTopic, mirrorTopic }) => {
-    const groups = offsets.get(mirrorTopic)?.map(({ group }) => `group ${group}`) ?? []
-    return [sourceTopic, mirrorTopic, `topic ${mirrorTopic}`, ...groups].flatMap(
-      subject => bySubject.get(subject) ?? [],
-    )
-  }
+  return ({ sourceTopic, mirrorTopic }) => [
+    ...[sourceTopic, mirrorTopic].flatMap(topic => byTopic.get(topic) ?? []),
+    ...(offsets.get(mirrorTopic) ?? []).flatMap(({ group }) => byGroup.get(group) ?? []),
+  ]
 }

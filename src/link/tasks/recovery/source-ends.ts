@@ -19,7 +19,7 @@ export async function readSourceEnds(mirrors: readonly MirrorRecord[], query: So
   const errors = await mapAll(mirrors, record =>
     endsOf(record, query).then(
       ends => void query.onEnds(record, ends),
-      error => taskErrorOf(error, `topic ${record.sourceTopic}`),
+      error => taskErrorOf(error, { topic: record.sourceTopic }),
     ),
   )
   return errors.flatMap(error => error ?? [])

@@ -5,6 +5,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import type { ReadableLog } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isUnitId, type MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -113,7 +114,7 @@ export async function noteFollowed({ changes, clock }: ReversalParts, contents: 
   if (!source || source.windowMs === undefined || (peer?.state !== 'ACTIVE' && peer?.state !== 'PAUSED')) return
   const { windowMs, abortedTransactions } = source
   const counted = abortedTransactions === 0 ? '' : `; ${abortedTransactions} transaction(s) were aborted`
-  const reason = `the remote cluster mirrors this topic; both were read-only for ${windowMs} ms${counted}`
+  const reason = `the remote cluster mirrors this topic; both were read-only for ${durationText(windowMs)}${counted}`
   await changes.update(topicOf(record), current => {
     if (!current.reversal || current.state !== 'STOPPED') return current
     const noted = { ...current, reversal: { ...current.reversal, windowMs, abortedTransactions } }

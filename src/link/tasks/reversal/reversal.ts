@@ -18,7 +18,7 @@ import { takeoverOf } from '../../state/abilities.ts'
 import { mirrorQueue } from '../../state/mirror-changes.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { MirrorCheck } from '../promotion/mirror-check.ts'
-import { type SyncTask, taskErrorOf } from '../sync-task.ts'
+import { type SyncTask, taskErrorOf, topicError } from '../sync-task.ts'
 import {
   advanceMirror,
   cancelWithdrawn,
@@ -67,15 +67,12 @@ export async function reverseMirrors(engine: ReversalNeeds, of: ReversedLink): P
   const errors: TaskError[] = desired
     .mirrorsOf(linkId)
     .filter(record => problem !== undefined && isInProgress(record))
-    .map(({ mirrorTopic: topic }) => ({
-      code: 'INTERNAL_ERROR',
-      message: `${topic}: on the remote cluster: ${problem}`,
-    }))
+    .map(({ mirrorTopic: topic }) => topicError('INTERNAL_ERROR', topic, `on the remote cluster: ${problem}`))
   const attempt = async (topic: string, work: () => Promise<void>) => {
     try {
       await work()
     } catch (error) {
-      errors.push(taskErrorOf(error, topic))
+      errors.push(taskErrorOf(error, { topic }))
     }
   }
   // A paused link begins no new reverse, but completes those in progress.
@@ -100,7 +97,7 @@ async function reportStuck(parts: ReversalParts, { code, message }: PeerProblem)
   const stuck = parts.desired.mirrorsOf(parts.link.linkId).filter(isInProgress)
   const reason = `waiting for the remote cluster, which is unavailable: ${message}`
   await mapAll(stuck.filter(reportsStep), record => report(parts, topicOf(record), reason))
-  return stuck.map(({ mirrorTopic }) => ({ code, message: `${mirrorTopic}: ${message}` }))
+  return stuck.map(({ mirrorTopic }) => topicError(code, mirrorTopic, message))
 }
 
 /** True if the next step sets the state reason again, so that a reason about an outage does not outlast it. */

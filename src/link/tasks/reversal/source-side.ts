@@ -4,6 +4,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import { queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { sourceEpochBelow } from '../../mirror/partition/truncation-offset.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
@@ -182,7 +183,7 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
   const groups = await parts.phase.once(settleGroups, parts, record)
   const { abortedTransactions, paused } = reversal
   const reason =
-    `reversed; both topics were read-only for ${windowMs} ms; ` +
+    `reversed; both topics were read-only for ${durationText(windowMs)}; ` +
     `${abortedTransactions} transaction(s) were aborted${groups}`
   await changes.transition(id, { event: 'caughtUp', reason, paused }, next => {
     if (next.reversal?.givenUp !== undefined)

@@ -1,4 +1,5 @@
 /** SchemaSync: releases the subjects that are due, then copies the others. It runs on the link coordinator. */
+
 import { messageOf } from '../../../core/errors.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -9,6 +10,7 @@ import { type SchemaSync, SchemaSyncError, type SubjectResult } from '../../port
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { noSchemas, type SchemasRecord } from '../../state/records/schemas-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { topicError } from '../sync-task.ts'
 import { type SchemaFacts, SchemaStatus, schemaTaskError } from './schema-status.ts'
 import { SubjectRules } from './subject-rules.ts'
 
@@ -92,7 +94,7 @@ export class LinkSchemas {
     const status = await this.#run(mirrors, signal)
     return mirrors.flatMap(({ mirrorTopic, sourceTopic }) => {
       const blocker = status.blockerOf(sourceTopic)
-      return blocker ? { code: blocker.code, message: `${mirrorTopic}: ${blocker.message}` } : []
+      return blocker ? topicError(blocker.code, mirrorTopic, blocker.message) : []
     })
   }
 

@@ -15,7 +15,7 @@ import type { SourceStatusView } from '../../remote/status/source-chain.ts'
 import type { AutoCreation, DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import { autoCreateConditions, type Condition, isBlocker } from '../../remote/topics/topic-conditions.ts'
 import { type LinkFacts, ownMirror, type TopicsHere, topicFacts } from '../../remote/topics/topic-facts.ts'
-import { retryAfterErrorsMs, taskErrorOf } from '../sync-task.ts'
+import { retryAfterErrorsMs, taskErrorOf, topicError } from '../sync-task.ts'
 
 export interface AutoCreateParts extends TopicsHere {
   readonly source: SourceCluster
@@ -125,8 +125,9 @@ function report(reported: Map<string, TaskError>, topic: string, blocker: Condit
   const code = codes[blocker?.reason ?? '']
   if (!blocker || code === undefined) return
   // This blocker is the same for every topic, so it is reported once.
-  const subject = blocker.name === 'SOURCE_IS_NO_MIRROR' ? 'topics of the source' : topic
-  reported.set(subject, { code, message: `${subject}: ${blocker.detail}` })
+  if (blocker.name === 'SOURCE_IS_NO_MIRROR')
+    reported.set('', { code, message: `topics of the source: ${blocker.detail}` })
+  else reported.set(topic, topicError(code, topic, `${blocker.detail}`))
 }
 
 async function createBatch(
@@ -175,5 +176,5 @@ const codesOfErrors: Readonly<Record<string, string>> = {
 
 function creationError(error: unknown, topic: string): TaskError {
   const code = error instanceof OperationalError ? codesOfErrors[error.code] : undefined
-  return code === undefined ? taskErrorOf(error, topic) : { code, message: `${topic}: ${messageOf(error)}` }
+  return code === undefined ? taskErrorOf(error, { topic }) : topicError(code, topic, messageOf(error))
 }

@@ -2,6 +2,7 @@
  * ChainCheck: derives each mirror's upstream topics from the source's status, and reports loops that formed after the
  * mirror's creation (decision 8).
  */
+import { messageOf } from '../../../core/errors.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { Destination } from '../../ports/index.ts'
 import { type KnownChains, sourceHop } from '../../remote/status/known-chains.ts'
@@ -54,7 +55,8 @@ export const loopMessage = (mirrorTopic: string, { hops }: MirrorChain): string 
   `${mirrorTopic} is in a mirror loop with no writable topic: its source is ${chainText(hops)}; fail one of them over`
 
 function readingErrors(view: SourceStatusView): TaskError[] {
-  if (view.kind === 'failed') return [taskErrorOf(view.error, '__lockstep_status of the source')]
+  if (view.kind === 'failed')
+    return [{ ...taskErrorOf(view.error), message: `__lockstep_status of the source: ${messageOf(view.error)}` }]
   if (view.kind !== 'read') return []
   return view.contents.problems.map(problem => ({
     code: 'INVALID_REQUEST_ERROR',

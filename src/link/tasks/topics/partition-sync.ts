@@ -36,7 +36,7 @@ export async function syncPartitions(
       try {
         await grow(parts, record, topic.partitions.length)
       } catch (error) {
-        errors.push(taskErrorOf(error, record.mirrorTopic))
+        errors.push(taskErrorOf(error, { topic: record.mirrorTopic }))
       }
     }),
   )

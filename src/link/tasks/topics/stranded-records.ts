@@ -133,7 +133,7 @@ async function readEnds(source: SourceCluster, names: readonly string[], signal:
         const partitions = topic?.partitions.map(({ partition }) => partition) ?? []
         found.set(name, topic ? { topic, ends: await source.listOffsets(name, partitions, query) } : 'deleted')
       } catch (error) {
-        errors.push(taskErrorOf(error, name))
+        errors.push(taskErrorOf(error, { topic: name }))
       }
     }),
   )

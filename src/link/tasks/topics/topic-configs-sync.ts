@@ -5,7 +5,7 @@ import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { queryTopics } from '../query-topics.ts'
-import { taskErrorOf } from '../sync-task.ts'
+import { taskErrorOf, topicError } from '../sync-task.ts'
 
 export interface TopicConfigsSyncParts {
   readonly source: SourceCluster
@@ -50,12 +50,11 @@ export async function syncTopicConfigs(
       const translation = translations.get(configs) ?? translateTopicConfigs(configs, parts.owned, isKnown)
       translations.set(configs, translation)
       const { values, warnings } = translation
-      for (const warning of warnings)
-        errors.push({ code: 'INVALID_REQUEST_ERROR', message: `${record.mirrorTopic}: ${warning}` })
+      for (const warning of warnings) errors.push(topicError('INVALID_REQUEST_ERROR', record.mirrorTopic, warning))
       try {
         await follow(parts, record, values)
       } catch (error) {
-        errors.push(taskErrorOf(error, record.mirrorTopic))
+        errors.push(taskErrorOf(error, { topic: record.mirrorTopic }))
       }
     }),
   )

@@ -1,7 +1,9 @@
 /** `lockstep server --check` in client mode: checks permissions, and then tries a scratch mirror. */
+
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { CONFIGURATION, type Finding, finding, findingsOf, messagesOf } from '../../../core/findings.ts'
 import { silentLogger } from '../../../core/logger.ts'
 import { systemRandom } from '../../../core/random.ts'
 import { SourceError } from '../../../core/source-error.ts'
@@ -20,7 +22,6 @@ import { SettingsError } from '../../settings-error.ts'
 import { destinationFailure } from '../await-destination.ts'
 import type { ClientModeSettings } from '../client-mode-settings.ts'
 import { connectToDestination } from '../destination-client.ts'
-import type { DestinationReport } from './destination-report.ts'
 import {
   missingOnGroup,
   missingOnTopic,
@@ -36,56 +37,76 @@ const MIRROR_TOPIC = ['CREATE', 'READ', 'WRITE', 'ALTER_CONFIGS', 'DELETE', 'ALT
 /** Stands for the topics and groups that a link will name. */
 const ANY_NAME = 'any-name-for-lockstep-check'
 
-/** Never rejects: a failure is a problem in the report. */
-export async function checkDestination(settings: NodeSettings, mode: ClientModeSettings): Promise<DestinationReport> {
-  const report: DestinationReport = { facts: [], warnings: [], problems: [] }
+/** Never rejects: a failure is a finding. */
+export async function checkDestination(settings: NodeSettings, mode: ClientModeSettings): Promise<Finding[]> {
+  const report: Finding[] = []
   const environment = { clock: systemClock, random: systemRandom, logger: silentLogger }
   let client: KafkaClient | undefined
   try {
     const destination = await connectToDestination({ ...settings, client: mode }, environment)
     client = destination.client
     const brokers = client.pool.brokers.map(({ id, host, port }) => `${id} (${host}:${port})`)
-    report.facts.push(`The destination is cluster ${destination.clusterId}, with the brokers ${brokers.join(', ')}.`)
+    report.push(
+      finding(
+        'INFO',
+        'destination',
+        `The destination is cluster ${destination.clusterId}, with the brokers ${brokers.join(', ')}.`,
+      ),
+    )
     await checkBrokers(client, report)
     await checkPermissions(client, mode, report)
     // Without its brokers or permissions, the state topic cannot be read.
-    if (report.problems.length === 0)
+    if (messagesOf(report, 'FAILED').length === 0)
       await checkSecretKey({ ...environment, client }, { ...settings, client: mode }, report)
     await checkAuthorizer(client, report)
     await tryMirroring({ ...environment, client }, mode, report)
   } catch (error) {
-    if (error instanceof SettingsError) return { ...report, problems: [...error.problems], isInvalid: true }
-    report.problems.push(destinationFailure(error))
+    if (error instanceof SettingsError) return [...report, ...findingsOf('FAILED', CONFIGURATION, error.problems)]
+    report.push(finding('FAILED', 'destination', destinationFailure(error)))
   } finally {
     await client?.close()
   }
   return report
 }
 
-async function checkBrokers({ pool }: KafkaClient, { problems }: DestinationReport): Promise<void> {
-  await Promise.all(pool.brokers.map(({ id }) => pool.sharedTo(id).catch(error => problems.push(messageOf(error)))))
+async function checkBrokers({ pool }: KafkaClient, report: Finding[]): Promise<void> {
+  await Promise.all(
+    pool.brokers.map(({ id }) =>
+      pool.sharedTo(id).catch(error => report.push(finding('FAILED', 'destination', messageOf(error)))),
+    ),
+  )
 }
 
-async function checkPermissions(
-  client: KafkaClient,
-  mode: ClientModeSettings,
-  report: DestinationReport,
-): Promise<void> {
+async function checkPermissions(client: KafkaClient, mode: ClientModeSettings, report: Finding[]): Promise<void> {
   const ownTopics = [clientStateTopicName, clientInboxTopicName, mode.statusTopic]
   const own = await Promise.all([
     ...ownTopics.map(topic => missingOnTopic(client, topic, OWN_TOPIC)),
     missingOnGroup(client, nodesGroupId),
     missingOnTransactionalId(client, stateTransactionalId),
   ])
-  report.problems.push(...own.flatMap(missing => permissionText(missing) || []))
+  report.push(
+    ...findingsOf(
+      'FAILED',
+      'destination',
+      own.flatMap(missing => permissionText(missing) || []),
+    ),
+  )
   const onTopics = await missingOnTopic(client, ANY_NAME, MIRROR_TOPIC)
   if (onTopics.length > 0)
-    report.warnings.push(
-      `the principal of this node lacks ${operationsOf(onTopics)} on some topics. It needs that on every mirror topic`,
+    report.push(
+      finding(
+        'WARNING',
+        'destination',
+        `the principal of this node lacks ${operationsOf(onTopics)} on some topics. It needs that on every mirror topic`,
+      ),
     )
   if ((await missingOnGroup(client, ANY_NAME)).length > 0)
-    report.warnings.push(
-      'the principal of this node lacks READ on some groups. It needs that on every group whose offsets are synced',
+    report.push(
+      finding(
+        'WARNING',
+        'destination',
+        'the principal of this node lacks READ on some groups. It needs that on every group whose offsets are synced',
+      ),
     )
 }
 
@@ -96,22 +117,35 @@ async function checkSecretKey(
     dataDirectory: directory,
     client: { unsignedPolicy },
   }: NodeSettings & { readonly client: ClientModeSettings },
-  { problems }: DestinationReport,
+  report: Finding[],
 ): Promise<void> {
   const problem = await openSecretKeyBox({ file, directory })
     .then(secrets => stateRefusal(environment, secrets, { signatures: proposalSignatures(secrets), unsignedPolicy }))
     .catch(error => `the secret key cannot be compared with the link state: ${messageOf(error)}`)
-  if (problem !== undefined) problems.push(problem)
+  if (problem !== undefined) report.push(finding('FAILED', 'destination', problem))
 }
 
-async function checkAuthorizer(client: KafkaClient, { facts, warnings }: DestinationReport): Promise<void> {
+async function checkAuthorizer(client: KafkaClient, report: Finding[]): Promise<void> {
   const unprotected = 'Other clients can then write to a mirror topic, which fails the mirror'
   try {
-    if (await client.describeAcls()) facts.push('The destination has an authorizer.')
-    else warnings.push(`the destination has no authorizer, so ACLs cannot make mirrors read-only. ${unprotected}`)
+    if (await client.describeAcls()) report.push(finding('INFO', 'destination', 'The destination has an authorizer.'))
+    else
+      report.push(
+        finding(
+          'WARNING',
+          'destination',
+          `the destination has no authorizer, so ACLs cannot make mirrors read-only. ${unprotected}`,
+        ),
+      )
   } catch (error) {
     const isDenied = error instanceof SourceError && error.failure === 'authorization'
     const reason = isDenied ? missingPermission({ operation: 'DESCRIBE', resource: 'CLUSTER' }) : messageOf(error)
-    warnings.push(`ACLs cannot be read, so they cannot make mirrors read-only. ${unprotected}. Cause: ${reason}`)
+    report.push(
+      finding(
+        'WARNING',
+        'destination',
+        `ACLs cannot be read, so they cannot make mirrors read-only. ${unprotected}. Cause: ${reason}`,
+      ),
+    )
   }
 }

@@ -1,8 +1,10 @@
 /** The part of `--check` that does what a node does, under scratch names. It deletes everything that it creates. */
+
 import { randomBytes } from 'node:crypto'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { deleteTopics } from '../../../client/topic-requests.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { type Finding, finding, findingsOf } from '../../../core/findings.ts'
 import { type Logger, silentLogger } from '../../../core/logger.ts'
 import { FILL_TRANSACTIONAL_ID_PREFIX } from '../../../destination/client/append/empty-transactions.ts'
 import type { FillPolicy } from '../../../destination/client/append/writer-ports.ts'
@@ -19,7 +21,6 @@ import { missingPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { NodeSignatures } from '../../calls/node-signatures.ts'
 import type { ClientModeSettings } from '../client-mode-settings.ts'
-import type { DestinationReport } from './destination-report.ts'
 import { missingOnGroup, missingOnTopic, missingOnTransactionalId, permissionText } from './missing-permissions.ts'
 import { probeRetries } from './retry-probe.ts'
 import { ScratchMirror } from './scratch-mirror.ts'
@@ -29,7 +30,7 @@ type ClientEnvironment = Environment & { readonly client: KafkaClient }
 interface Trial {
   readonly environment: ClientEnvironment & { readonly names: MemberNames }
   readonly mode: ClientModeSettings
-  readonly report: DestinationReport
+  readonly report: Finding[]
   readonly stem: string
 }
 
@@ -41,14 +42,16 @@ const GAP_FILL = 'lockstep.client.gap.fill'
 export async function tryMirroring(
   base: ClientEnvironment,
   mode: ClientModeSettings,
-  report: DestinationReport,
+  report: Finding[],
 ): Promise<void> {
   const { client } = base
   const stem = `__lockstep_check_${randomBytes(6).toString('hex')}`
   const missing = await missingOnTopic(client, stem, SCRATCH_TOPIC)
   // The name is random, so only a prefixed ACL helps.
   if (missing.length > 0)
-    return void report.problems.push(`the scratch topic cannot be used: ${permissionText(missing, '__lockstep')}`)
+    return void report.push(
+      finding('FAILED', 'trial', `the scratch topic cannot be used: ${permissionText(missing, '__lockstep')}`),
+    )
   const names = { groupId: stem, transactionalId: stem, stateTopic: `${stem}_state`, inboxTopic: `${stem}_inbox` }
   const trial = { environment: { ...base, names }, mode, report, stem }
   try {
@@ -58,22 +61,28 @@ export async function tryMirroring(
     )
     const failure = creations.find(cause => cause !== undefined)
     if (failure !== undefined)
-      return void report.problems.push(`the nodes' internal topics cannot be created: ${failure}`)
+      return void report.push(finding('FAILED', 'trial', `the nodes' internal topics cannot be created: ${failure}`))
     const failures = await Promise.all([
       failureOf(tryMembers(trial)),
       failureOf(withMirror(trial, mode.appender.fillPolicy.gaps, tryMirror)),
     ])
-    report.problems.push(...failures.filter(cause => cause !== undefined))
+    report.push(
+      ...findingsOf(
+        'FAILED',
+        'trial',
+        failures.filter(cause => cause !== undefined),
+      ),
+    )
   } finally {
     await deleteScratchTopics(trial, [names.stateTopic, names.inboxTopic])
   }
 }
 
 /** A node logs each config that an internal topic has to do without. */
-function refusedConfigsTo({ warnings }: DestinationReport): Logger {
+function refusedConfigsTo(report: Finding[]): Logger {
   const warn: Logger['warn'] = (_message, { key, value, reason } = {}) => {
     const text = `the nodes' internal topics do without ${key}=${value}: ${reason}`
-    if (!warnings.includes(text)) warnings.push(text)
+    if (!report.some(({ message }) => message === text)) report.push(finding('WARNING', 'trial', text))
   }
   return { ...silentLogger, warn }
 }
@@ -83,8 +92,12 @@ async function tryMembers({ environment, mode, report, stem }: Trial): Promise<v
   const missing = await Promise.all([missingOnGroup(client, stem), missingOnTransactionalId(client, stem)])
   const [lacking] = missing.filter(permissions => permissions.length > 0)
   if (lacking)
-    return void report.warnings.push(
-      `the group of the nodes and the link state were not tried: ${permissionText(lacking, '__lockstep')}`,
+    return void report.push(
+      finding(
+        'WARNING',
+        'trial',
+        `the group of the nodes and the link state were not tried: ${permissionText(lacking, '__lockstep')}`,
+      ),
     )
   const { sessionTimeoutMs } = mode
   const signatures = new NodeSignatures([randomBytes(32)])
@@ -98,7 +111,7 @@ async function tryMembers({ environment, mode, report, stem }: Trial): Promise<v
     })
     await members.start('').finally(() => members.close())
   })
-  report.facts.push('A node can join its group and write the link state.')
+  report.push(finding('INFO', 'trial', 'A node can join its group and write the link state.'))
 }
 
 async function withMirror(
@@ -122,7 +135,9 @@ async function withMirror(
     await step('a mirror cannot be created', () => mirror.create())
     await use(trial, mirror, destination)
   } finally {
-    await mirror.release().catch(() => report.warnings.push(`delete all ACLs on the scratch topic ${mirror.name}`))
+    await mirror
+      .release()
+      .catch(() => report.push(finding('WARNING', 'trial', `delete all ACLs on the scratch topic ${mirror.name}`)))
     await destination.close()
     await deleteScratchTopics(trial, [mirror.name])
   }
@@ -130,7 +145,6 @@ async function withMirror(
 
 async function tryMirror(trial: Trial, mirror: ScratchMirror, destination: ClientDestination): Promise<void> {
   const { environment, mode, report } = trial
-  const { facts, warnings } = report
   const { mayAlterAcls, mayWriteMarkers } = await readClusterFacts({
     ...environment,
     referenceTopic: environment.names.stateTopic,
@@ -138,39 +152,64 @@ async function tryMirror(trial: Trial, mirror: ScratchMirror, destination: Clien
   const hasAcls = destination.acls().kind === 'acls'
   const weakness = hasAcls ? destination.fenceWarning?.(mirror.name) : undefined
   if (weakness !== undefined)
-    warnings.push(weakness.replace(`Clients can write to "${mirror.name}"`, 'clients can write to a mirror'))
+    report.push(
+      finding(
+        'WARNING',
+        'trial',
+        weakness.replace(`Clients can write to "${mirror.name}"`, 'clients can write to a mirror'),
+      ),
+    )
   if (mode.hasAclFence && mayAlterAcls && hasAcls) {
     await step('a mirror cannot be made read-only', () => mirror.grantWriter())
-    facts.push('The nodes can create the ACLs of the write fence.')
+    report.push(finding('INFO', 'trial', 'The nodes can create the ACLs of the write fence.'))
   }
   for (const key of timestampLimits.keys()) {
     const limit = Number(destination.topicConfig(mirror.topicId, key)?.value)
     if (limit < Number.MAX_SAFE_INTEGER)
-      warnings.push(`${key} cannot be raised above ${limit}, so a record beyond that limit fails its mirror`)
+      report.push(
+        finding(
+          'WARNING',
+          'trial',
+          `${key} cannot be raised above ${limit}, so a record beyond that limit fails its mirror`,
+        ),
+      )
   }
   await step('a mirror cannot start at the log start offset of its source', () => mirror.startLate())
   await step('records cannot be mirrored', () => mirror.append(0))
-  facts.push(
-    'Idempotent writes work, also with old timestamps.',
-    'DeleteRecords works, so a mirror can start at any offset.',
+  report.push(
+    ...findingsOf('INFO', 'trial', [
+      'Idempotent writes work, also with old timestamps.',
+      'DeleteRecords works, so a mirror can start at any offset.',
+    ]),
   )
   await tryGaps(trial, mirror, mayWriteMarkers)
   const uncompacted = await failureOf(mirror.compact())
   if (uncompacted !== undefined)
-    warnings.push(`a mirror cannot follow a source topic that becomes compacted: ${uncompacted}`)
+    report.push(
+      finding('WARNING', 'trial', `a mirror cannot follow a source topic that becomes compacted: ${uncompacted}`),
+    )
   const refused = await step('a failover would not finish', () => mirror.failOver())
-  warnings.push(...refused.map(text => `at the failover of the scratch mirror, ${text}`))
+  report.push(
+    ...findingsOf(
+      'WARNING',
+      'trial',
+      refused.map(text => `at the failover of the scratch mirror, ${text}`),
+    ),
+  )
   await step('records cannot be written exactly once', () => probeRetries(environment.client, mirror.name))
-  facts.push('A failover makes the topic writable.')
+  report.push(finding('INFO', 'trial', 'A failover makes the topic writable.'))
 }
 
 async function tryGaps(trial: Trial, mirror: ScratchMirror, mayWriteMarkers: boolean): Promise<void> {
   const { report, environment } = trial
   const { gaps } = trial.mode.appender.fillPolicy
   if (gaps === 'none')
-    return void report.warnings.push(`${GAP_FILL} is none, so transactional and compacted topics cannot be mirrored`)
+    return void report.push(
+      finding('WARNING', 'trial', `${GAP_FILL} is none, so transactional and compacted topics cannot be mirrored`),
+    )
   const failure = await failureOf(mirror.append(2))
-  if (failure === undefined) return void report.facts.push(`Offset gaps can be filled with ${gaps}.`)
+  if (failure === undefined)
+    return void report.push(finding('INFO', 'trial', `Offset gaps can be filled with ${gaps}.`))
   const prefix = FILL_TRANSACTIONAL_ID_PREFIX
   const denied =
     gaps === 'markers'
@@ -196,7 +235,8 @@ async function deleteScratchTopics({ environment, report }: Trial, names: readon
     if (failed) throw new Error(failed.errorMessage ?? errorName(failed.errorCode))
   }
   const failure = await failureOf(deletion())
-  if (failure !== undefined) report.warnings.push(`delete the scratch topic ${names.join(' and ')}: ${failure}`)
+  if (failure !== undefined)
+    report.push(finding('WARNING', 'trial', `delete the scratch topic ${names.join(' and ')}: ${failure}`))
 }
 
 const step = <T>(consequence: string, run: () => Promise<T>): Promise<T> =>

@@ -1,11 +1,23 @@
 /** `lockstep link configuration update`, also spelled `lockstep link update`. */
+
 import type { CommandAction } from '../../../command-row.ts'
 import { configChanges, locating, type UpdateOptions } from '../../../config-option.ts'
 import { printReport } from '../../../output.ts'
+import { hasSelection, type SelectionOptions, selectionConfigs } from '../../../selection-options.ts'
 
-export const updateLinkConfiguration: CommandAction<UpdateOptions> = async (context, [link = ''], options) => {
+export const updateLinkConfiguration: CommandAction<UpdateOptions & SelectionOptions> = async (
+  context,
+  [link = ''],
+  options,
+) => {
   const isDry = options.dryRun === true
-  const { changes, origins } = configChanges(options)
+  const stored = hasSelection(options) ? await context.admin.describeLinkConfigs(link) : []
+  const { changes, origins } = configChanges(options, given => {
+    const present = stored.flatMap(({ name, value }) =>
+      value === null || options.reset?.includes(name) ? [] : [[name, value] as const],
+    )
+    return selectionConfigs(options, new Map([...present, ...given]))
+  })
   const request = context.admin.alterLinkConfigs(link, changes, { validateOnly: isDry })
   const report = await locating(origins, request)
   const cleared = report?.cleared_configs ?? []

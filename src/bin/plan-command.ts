@@ -1,0 +1,149 @@
+/** `lockstep plan` */
+import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import type { CommandAction } from '../cli/command-row.ts'
+import { EXIT } from '../cli/failure.ts'
+import { lengthOfTime } from '../cli/number-option.ts'
+import { printData } from '../cli/output.ts'
+import { type SelectionOptions, selectionConfigs } from '../cli/selection-options.ts'
+import { UsageError } from '../cli/usage-error.ts'
+import { formatYaml } from '../cli/yaml-output.ts'
+import { messageOf } from '../core/errors.ts'
+import { linkNameProblem } from '../link/config/topic-rules.ts'
+import { readCommandConfig } from '../node/command-config.ts'
+import { readPropertiesFile } from '../node/settings.ts'
+import { dependenciesOf, referencedSecurity } from '../plan/client-references.ts'
+import { earlierFiles, writePlan } from '../plan/files/plan-directory.ts'
+import { makePlan } from '../plan/make-plan.ts'
+import { type ClusterAccess, modes, type NodeAddress, type PlanRequest, purposes } from '../plan/plan-request.ts'
+import { withCluster } from './open-cluster.ts'
+import { planData, printPlan } from './plan-report.ts'
+
+interface Options extends SelectionOptions {
+  readonly for?: string
+  readonly sourceBootstrapServer: string
+  readonly sourceCommandConfig?: string
+  readonly destinationBootstrapServer?: string
+  readonly destinationCommandConfig?: string
+  readonly mode?: string
+  readonly link?: string
+  readonly node?: readonly string[]
+  readonly sourceAllowsEveryone?: string
+  readonly bandwidth?: string
+  readonly sample?: string
+  readonly directory?: string
+  readonly force?: boolean
+}
+
+/** A reference or a list of paths cannot hold these. */
+const UNSAFE_PATH = /[:,{}"\\\p{Cc}]/u
+
+export const plan: CommandAction<Options> = async (context, _args, options) => {
+  const { directory = 'lockstep-plan', destinationBootstrapServer: destinationAddress } = options
+  const settings = settingsOf(options)
+  if (UNSAFE_PATH.test(resolve(directory)))
+    throw new UsageError('the path of --directory must not contain : , { } " or \\')
+  const earlier = await earlierFiles(directory).catch(error =>
+    Promise.reject(new UsageError(`--directory: ${messageOf(error)}`)),
+  )
+  if (earlier.length > 0 && !options.force)
+    throw new UsageError(`${directory} has an earlier plan. Add --force to replace it, or choose another --directory`)
+  const progress = (step: string): void => context.terminal.err(`${step}…\n`)
+  const made = await withAccess('source', options.sourceBootstrapServer, options.sourceCommandConfig, source => {
+    const planned = (destination?: ClusterAccess) => {
+      requireOwnSecrets(source, destination)
+      return makePlan({ ...settings, source, destination, progress })
+    }
+    return destinationAddress === undefined
+      ? planned()
+      : withAccess('destination', destinationAddress, options.destinationCommandConfig, planned)
+  })
+  const files = await writePlan(made, directory, (data, comment) =>
+    formatYaml(data, {
+      lineWidth: 0,
+      comment,
+      isInline: mapping => mapping.has('patternType') || mapping.has('permissionType'),
+    }),
+  )
+  if (context.format === 'human') printPlan(context, made, directory)
+  else printData(context, { ...planData(made), directory: resolve(directory), files })
+  return made.findings.some(({ status }) => status === 'FAILED') ? EXIT.partly : EXIT.ok
+}
+
+function choiceOf<T extends string>(flag: string, text: string, allowed: readonly T[]): T {
+  const found = allowed.find(each => each === text)
+  if (found === undefined) throw new UsageError(`${flag} must be one of ${allowed.join(', ')}, not "${text}"`)
+  return found
+}
+
+function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination' | 'progress'> {
+  const { link = 'from-source', bandwidth = '100', sourceAllowsEveryone: allows } = options
+  const mode = options.mode === undefined ? undefined : choiceOf('--mode', options.mode, modes)
+  const hasDestination = options.destinationBootstrapServer !== undefined
+  if (hasDestination === (mode === 'standalone'))
+    throw new UsageError(
+      'specify either --destination-bootstrap-server, or --mode standalone to make a node the destination',
+    )
+  const nodes = (options.node ?? []).flatMap(text => text.split(',')).map(nodeOf)
+  if (mode === 'standalone' && nodes.length > 1) throw new UsageError('standalone mode has one node: give --node once')
+  if (new Set(nodes.map(node => `${node.host} ${node.restPort}`)).size < nodes.length)
+    throw new UsageError('--node: nodes on one host need different ports, as in host:8090,host:8190')
+  const problem = linkNameProblem(link) ?? (link.startsWith('-') ? 'must not start with a dash' : undefined)
+  if (problem !== undefined) throw new UsageError(`--link ${problem}`)
+  if (!(Number(bandwidth) > 0 && Number.isFinite(Number(bandwidth))))
+    throw new UsageError(`--bandwidth must be a number of MB/s, not "${bandwidth}"`)
+  const { topics = ['*'], groups = ['*'] } = options
+  return {
+    purpose: choiceOf('--for', options.for ?? 'migration', purposes),
+    link,
+    mode,
+    nodes,
+    selection: selectionConfigs({ ...options, topics, groups }, new Map()),
+    sourceAllowsEveryone:
+      allows === undefined ? undefined : choiceOf('--source-allows-everyone', allows, ['true', 'false']) === 'true',
+    bytesPerSecond: Number(bandwidth) * 1e6,
+    sampleMs: lengthOfTime('--sample', options.sample ?? '5s'),
+  }
+}
+
+function nodeOf(text: string): NodeAddress {
+  const [, address, name, port = '8090'] = /^(?:\[([\da-f:]+)\]|([\w.-]+))(?::(\d+))?$/i.exec(text.trim()) ?? []
+  const host = address ?? name
+  if (host === undefined || Number(port) < 1 || Number(port) > 65_500)
+    throw new UsageError(`--node must be a host, or host:port for its REST API, not "${text}"`)
+  return { host, restPort: Number(port) }
+}
+
+async function withAccess<T>(
+  side: string,
+  bootstrapServers: string,
+  path: string | undefined,
+  use: (access: ClusterAccess) => Promise<T>,
+): Promise<T> {
+  const flag = `--${side}-command-config`
+  const file = path === undefined ? undefined : resolve(path)
+  let security = new Map<string, string>()
+  if (file !== undefined && (UNSAFE_PATH.test(file) || statSync(file, { throwIfNoEntry: false })?.isFile() === false))
+    throw new UsageError(
+      `${flag}: the nodes read secrets from this file, so it must be a regular file without : , { } " or \\ in its path`,
+    )
+  return await withCluster({ bootstrapServer: bootstrapServers, commandConfig: path, flag }, async cluster => {
+    try {
+      if (file !== undefined)
+        security = referencedSecurity(file, readPropertiesFile(file), await readCommandConfig(file))
+    } catch (error) {
+      throw new UsageError(`${path}: ${messageOf(error)}`)
+    }
+    const addresses = cluster.kafka.options.settings.bootstrapServers.join(',')
+    return await use({ bootstrapServers: addresses, cluster, security, file })
+  })
+}
+
+/** A node lets no link read a file that holds the node's own password. */
+function requireOwnSecrets(source: ClusterAccess, destination: ClusterAccess | undefined): void {
+  const { file } = source
+  if (file !== undefined && file === destination?.file && dependenciesOf(source.security).files.includes(file))
+    throw new UsageError(
+      "a link may not read the file with the nodes' credentials. Give each cluster its own copy of it",
+    )
+}

@@ -1,0 +1,171 @@
+/** The report of `lockstep plan`, for people and for scripts. */
+import { join } from 'node:path'
+import type { CommandContext } from '../cli/context.ts'
+import { printFacts, printText } from '../cli/output.ts'
+import { styled } from '../cli/printable-terminal.ts'
+import { singleLine } from '../cli/text-width.ts'
+import { byteText, counted, grouped, orUnknown } from '../cli/words.ts'
+import { durationText } from '../core/duration-text.ts'
+import { listed } from '../core/listed.ts'
+import { grantCommands, grantOptions, type Side } from '../plan/files/grant-script.ts'
+import type { Plan } from '../plan/make-plan.ts'
+import type { ClusterScan } from '../plan/scan/cluster-scan.ts'
+import { type TopicInventory, total } from '../plan/scan/topic-inventory.ts'
+
+type Facts = (readonly [string, string])[]
+
+const SIDES: readonly Side[] = ['source', 'destination']
+const COMMANDS_SHOWN = 10
+
+const rounded = (value: number | undefined): number | null =>
+  value === undefined || !Number.isFinite(value) ? null : Math.round(value)
+
+const clusterData = ({ clusterId, brokers, manager, principal, acls }: ClusterScan) => ({
+  cluster_id: clusterId,
+  brokers: brokers.length,
+  managed_by: manager ?? null,
+  principal: principal ?? null,
+  has_authorizer: acls !== 'no authorizer',
+  acls: acls === undefined ? null : acls === 'no authorizer' ? 0 : acls.length,
+})
+
+/** An unknown value is null. */
+export function planData(plan: Plan): object {
+  const { request, source, destination, choice, estimates, applications, findings } = plan
+  const { fill } = estimates
+  const owners = new Map([
+    ...applications.streams.map(name => [name, 'streams'] as const),
+    ...applications.connect.map(name => [name, 'connect'] as const),
+    ...applications.mirrorMaker.map(name => [name, 'mirror-maker'] as const),
+  ])
+  return {
+    purpose: request.purpose,
+    link_name: request.link,
+    source: { ...clusterData(source), round_trip_ms: rounded(source.line?.roundTripMs) },
+    destination: destination ? clusterData(destination) : null,
+    topics: source.selected.map(topic => ({
+      name: topic.name,
+      partitions: topic.partitions,
+      bytes: topic.isTiered ? null : rounded(topic.bytes),
+      records_per_second: rounded(topic.recordsPerSecond),
+      bytes_per_second: rounded(topic.bytesPerSecond),
+      compacted: topic.isCompacted ?? null,
+      transactional: topic.isTransactional ?? null,
+      application: owners.get(topic.name) ?? null,
+    })),
+    groups: source.groups?.map(({ groupId }) => groupId).sort() ?? null,
+    mode: choice.mode,
+    mode_reason: choice.reason,
+    nodes: { count: estimates.nodes, memory_bytes: estimates.memoryBytes, disk_bytes: rounded(estimates.diskBytes) },
+    first_copy: {
+      bytes: rounded(estimates.bytes),
+      extra_bytes: fill ? rounded(fill.bytes) : 0,
+      ms: rounded(estimates.copyMs),
+      basis: basisOf(plan),
+    },
+    findings: findings.map(({ hint = null, ...finding }) => ({ ...finding, hint })),
+    missing_permissions: SIDES.flatMap(side => grantCommands(plan, side).map(command => ({ cluster: side, command }))),
+  }
+}
+
+function basisOf({ estimates: { copyBytesPerSecond, isLimitedByBuffer, fill }, source }: Plan): string {
+  const rate = `${byteText(copyBytesPerSecond)}/s (${isLimitedByBuffer ? "the source's send buffer" : '--bandwidth'})`
+  const sampled = source.samples.length > 0 ? `, from a sample of ${counted(source.samples.length, 'topic')}` : ''
+  return (
+    `The leaders' log sizes, copied at ${rate} less the write rate.` +
+    (fill
+      ? ` Client mode adds ${orUnknown(fill.startOffsets, grouped)} fillers for start offsets, which it deletes, and ${orUnknown(fill.gapOffsets, grouped)} markers for offset gaps${sampled}.`
+      : '')
+  )
+}
+
+function inventoryFacts({ source, estimates, applications, request, grants }: Plan): Facts {
+  const { selected, groups, acls } = source
+  const isHidden = (resource: string): boolean => grants.source.some(grant => grant.resource === resource)
+  const count = (length: number, mayLack: boolean): string =>
+    mayLack ? (length === 0 ? 'unknown' : `at least ${grouped(length)}`) : grouped(length)
+  const some = (names: readonly string[], mayLack = isHidden('TOPIC')): string =>
+    count(names.length, mayLack) + (names.length > 0 ? `: ${listed(names, 3)}` : '')
+  const where = (test: (topic: TopicInventory) => boolean | undefined): string =>
+    some(
+      selected.filter(test).map(({ name }) => name),
+      isHidden('TOPIC') || selected.some(topic => test(topic) === undefined),
+    )
+  const records = total(selected.map(topic => topic.recordsPerSecond))
+  const sum = (value: number | undefined, text: (value: number) => string): string =>
+    value === undefined || (isHidden('TOPIC') && selected.length === 0) ? 'unknown' : text(value)
+  return [
+    [
+      'Topics',
+      `${count(selected.length, isHidden('TOPIC'))}, with ${sum(total(selected.map(topic => topic.partitions)), grouped)} partitions`,
+    ],
+    ['Size', sum(estimates.bytes, bytes => `${byteText(bytes)} per replica`)],
+    [
+      'Writes',
+      sum(
+        records,
+        rate =>
+          `${grouped(rate)} records/s and ${orUnknown(estimates.writeBytesPerSecond, byteText)}${estimates.writeBytesPerSecond === undefined ? ' bytes' : ''}/s, observed for ${durationText(request.sampleMs)}`,
+      ),
+    ],
+    ['Groups', groups ? count(groups.length, isHidden('GROUP') && isHidden('CLUSTER')) : 'unknown'],
+    ['ACLs', typeof acls === 'string' ? acls : orUnknown(acls?.length, grouped)],
+    ['Compacted', where(topic => topic.isCompacted)],
+    ['Transactional', where(topic => topic.isTransactional)],
+    ['Streams', some(applications.streams)],
+    ['Connect', some(applications.connect)],
+    ['MirrorMaker', some(applications.mirrorMaker)],
+  ]
+}
+
+function modeFacts(plan: Plan): Facts {
+  const { nodes, memoryBytes, diskBytes, copyMs, fill } = plan.estimates
+  const disk =
+    diskBytes === 0 ? 'no disk' : diskBytes === undefined ? 'a disk of unknown size' : `${byteText(diskBytes)} of disk`
+  const time =
+    copyMs === Infinity
+      ? 'never ends'
+      : orUnknown(copyMs, ms => `about ${durationText(Math.ceil(ms / 1000) * 1000 || 1000)}`)
+  return [
+    ['Mode', `${plan.choice.mode}. ${plan.choice.reason}`],
+    [
+      'Nodes',
+      `${nodes}${nodes > 1 ? ', of which one is spare' : ''}, with ${memoryBytes / 2 ** 30} GiB of memory and ${disk}${nodes > 1 ? ' each' : ''}`,
+    ],
+    ['First copy', time],
+    ['Extra bytes', fill ? orUnknown(fill.bytes, bytes => `about ${byteText(bytes)} per replica`) : 'none'],
+    ['Basis', basisOf(plan)],
+  ]
+}
+
+export function printPlan({ terminal }: CommandContext, plan: Plan, directory: string): void {
+  const heading = (text: string): void => terminal.out(`\n${styled(terminal, 'bold', text)}\n`)
+  const place = (scan: ClusterScan | undefined): string =>
+    scan
+      ? `${scan.access.bootstrapServers}: ${scan.manager ?? `cluster ${scan.clusterId}`}, ${counted(scan.brokers.length, 'broker')}`
+      : 'a standalone node'
+  terminal.out('\n')
+  printFacts(terminal, [
+    ['Source', place(plan.source)],
+    ['Destination', place(plan.destination)],
+    ...inventoryFacts(plan),
+    ...modeFacts(plan),
+  ])
+  if (plan.findings.length > 0) {
+    heading('Findings')
+    printFacts(
+      terminal,
+      plan.findings.map(({ status, message, hint }) => [status, [message, hint ?? []].flat().join(' ')]),
+    )
+  }
+  for (const side of SIDES) {
+    const options = grantOptions(plan.grants[side])
+    if (options.length === 0) continue
+    heading(`Missing permissions at the ${side}`)
+    const lines = plan[side]?.usesIam ? options : grantCommands(plan, side)
+    for (const line of lines.slice(0, COMMANDS_SHOWN)) terminal.out(`${singleLine(line)}\n`)
+    if (lines.length > COMMANDS_SHOWN) terminal.out(`… and ${lines.length - COMMANDS_SHOWN} more in grants.sh\n`)
+  }
+  terminal.out('\n')
+  printText(terminal, `No cluster was changed. Continue with ${join(directory, 'RUNBOOK.md')}.`)
+}

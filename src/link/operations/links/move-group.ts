@@ -1,0 +1,84 @@
+/** Moves a group to this cluster: syncs its last offsets, and then excludes it from the offset sync. */
+import { editedFilters } from '../../../core/filter-edits.ts'
+import { listed } from '../../../core/listed.ts'
+import type { MovedGroup } from '../../api/engine-api.ts'
+import { linkError } from '../../api/errors.ts'
+import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { groupPrefixOf } from '../../config/topic-rules.ts'
+import type { GroupOffset, SourceCluster } from '../../ports/index.ts'
+import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
+import { groupKinds } from '../../tasks/groups/group-kinds.ts'
+import { groupOffsetViews } from '../../views/group-view.ts'
+import { alterLinkConfigs } from './alter-link-configs.ts'
+
+type Context = Parameters<typeof alterLinkConfigs>[0] & Pick<OperationContext, 'clock'>
+
+const FILTERS = 'consumer.offset.group.filters'
+const TIMEOUT_MS = 20_000
+
+/**
+ * `group` is the id at the source. Rejects with GROUP_NOT_READY if a later attempt can succeed, and otherwise with
+ * GROUP_NOT_MOVABLE. Both change nothing.
+ */
+export async function moveGroup(context: Context, link: string, group: string): Promise<MovedGroup> {
+  const { linkId } = requireLink(context, link)
+  const runtime = context.runtime(linkId)
+  const refuse = (reason: string): Error => linkError('GROUP_NOT_MOVABLE', { group, reason })
+  const wait = (reason: string): Error => linkError('GROUP_NOT_READY', { group, reason })
+  if (runtime?.configs.must('cluster.link.paused')) throw refuse('the link is paused')
+  if (!runtime?.source) throw wait('the link is not running')
+  const { configs } = runtime
+  if (!configs.must('consumer.offset.sync.enable')) throw refuse('the link does not sync group offsets')
+  if (group === '*') throw refuse('a filter on this name would exclude every group')
+  const filters = parseNameFilters(configs.must(FILTERS), 'groupFilters')
+  const destinationGroup = groupPrefixOf(configs) + group
+  if (filters.some(({ filterType, name }) => filterType === 'EXCLUDE' && name === group))
+    return { destinationGroup, wasExcluded: true, offsets: 0, otherTopics: [] }
+  if (!isSelectedFor(filters, group, 'LOCAL_MIRROR')) throw refuse(`${FILTERS} does not select it`)
+
+  const atSource = await lastOffsets(runtime.source, group).catch(error => Promise.reject(wait(error.message)))
+  const mirrorOf = ({ topic }: GroupOffset) =>
+    context.desired.mirror(linkId, configs.must('cluster.link.prefix') + topic)
+  const mirrored = atSource.filter(offset => (mirrorOf(offset)?.state ?? 'STOPPED') !== 'STOPPED')
+  if (mirrored.length === 0) throw refuse('the source has no offsets of it in the running mirrors of the link')
+  await Promise.all([runtime.task('ConsumerOffsetSync')?.runNow(), runtime.task('ShareGroupOffsetSync')?.runNow()])
+  const rows = groupOffsetViews(context, link).filter(row => row.sourceGroup === group)
+  const byPlace = new Map(rows.map(row => [`${row.topic}-${row.partition}`, row]))
+  for (const offset of mirrored) {
+    const place = `${mirrorOf(offset)?.mirrorTopic}-${offset.partition}`
+    const row = byPlace.get(place)
+    if (row?.sourceOffset !== offset.offset) throw wait(`its last commit in ${place} has not been synced`)
+    // An offset below the log start offset stays clamped, and skips no record.
+    const isAtStart = row.state === 'CLAMPED' && (row.syncedOffset ?? -1) >= offset.offset
+    if (row.state === 'SYNCED' || row.state === 'INCOMPLETE' || isAtStart) continue
+    const reason = `its offset in ${place} is ${row.state}${row.reason === null ? '' : `: ${row.reason}`}`
+    throw row.state === 'CLAMPED' || row.state === 'STALE' ? wait(reason) : refuse(reason)
+  }
+
+  const exclusion = { include: [], exclude: [{ name: group, patternType: 'LITERAL' as const }] }
+  const changes = (present: ReadonlyMap<string, string>) => [
+    {
+      name: FILTERS,
+      operation: 'SET' as const,
+      value: editedFilters(present.get(FILTERS) ?? '', 'groupFilters', exclusion),
+    },
+  ]
+  await alterLinkConfigs(context, { link, changes }, { validateOnly: false })
+  const otherTopics = [...new Set(atSource.flatMap(offset => (mirrorOf(offset) ? [] : offset.topic)))]
+  context.logger.info('moved a group', { link, group, otherTopics: listed(otherTopics) })
+  return { destinationGroup, wasExcluded: false, offsets: mirrored.length, otherTopics }
+}
+
+/** Rejects while the group can still commit. Before Kafka 2.6, the source does not report that. */
+async function lastOffsets(source: SourceCluster, group: string): Promise<readonly GroupOffset[]> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS)
+  const { groups, problem } = await source.whileResponding(() => source.listGroups(signal))
+  const found = groups.find(({ groupId }) => groupId === group)
+  if (!found && problem) throw problem
+  if (found?.state && found.state !== 'Empty' && found.state !== 'Dead')
+    throw new Error('it has members at the source. Stop them')
+  const read = await groupKinds.find(kind => found && kind.keeps(found))?.atSource(source, [group], signal)
+  const failure = read?.failures.get(group)
+  if (failure) throw failure
+  return read?.offsets.get(group) ?? []
+}

@@ -1,0 +1,211 @@
+/** The runbook of a plan: only the steps that apply, with the names of its clusters. */
+import { join } from 'node:path'
+import { listed } from '../../core/listed.ts'
+import { shellWord } from '../../core/shell-words.ts'
+import { dependenciesOf } from '../client-references.ts'
+import type { Plan } from '../make-plan.ts'
+import { adminFileOf, sidesToGrant } from './grant-script.ts'
+import {
+  BROKER_FILE,
+  kafkaAddressOf,
+  listenersOf,
+  nodeProperties,
+  type PlanPlace,
+  restUrlOf,
+  sharedWithBrokers,
+} from './node-properties.ts'
+
+interface Step {
+  readonly title: string
+  readonly parts: readonly (string | false | undefined)[]
+}
+
+interface Writing {
+  readonly plan: Plan
+  readonly place: PlanPlace
+  /** A file of the plan, as a shell word. */
+  readonly file: (name: string) => string
+  /** A command that is sent to the nodes. */
+  readonly lockstep: (words: string) => string
+}
+
+export const nodeFileOf = ({ nodes }: Plan, index: number): string =>
+  nodes.length === 1 ? 'node.properties' : `node-${index + 1}.properties`
+
+const block = (...lines: string[]): string => ['```sh', ...lines, '```'].join('\n')
+
+/** Names from a cluster stay text in Markdown. */
+const plain = (text: string): string => text.replace(/[\p{Cc}]/gu, ' ').replace(/[<>`*[\]]/g, '\\$&')
+
+/** `shownDirectory` is the directory as the operator has typed it. */
+export function runbook(plan: Plan, place: PlanPlace, shownDirectory: string): string {
+  const { request, source, choice, findings } = plan
+  const file = (name: string): string => shellWord(join(shownDirectory, name).replace(/^(?![./])(?=-|[^/]*$)/, './'))
+  const writing = {
+    plan,
+    place,
+    file,
+    lockstep: (words: string) => `lockstep ${words} --context ${file('context.json')}`,
+  }
+  const isMigration = request.purpose === 'migration'
+  const steps = [
+    ...grantStep(writing),
+    ...brokerFileStep(writing),
+    startStep(writing),
+    linkStep(writing),
+    ...(isMigration ? [cutoverStep(writing), finishStep(writing)] : recoverySteps(writing)),
+  ]
+  const care = findings.map(
+    ({ status, message, hint }) =>
+      `* ${status === 'FAILED' ? '**Blocker:** ' : ''}${plain([message, hint ?? []].flat().join(' '))}`,
+  )
+  return `${[
+    `# ${isMigration ? 'Migration' : 'Disaster recovery'} from ${source.access.bootstrapServers} to ${destinationOf(plan)}`,
+    `The link \`${request.link}\` mirrors ${source.selected.length} topics in ${choice.mode} mode. Run the commands in the directory in which you ran \`lockstep plan\`.`,
+    ...(care.length > 0 ? ['## Before you start', care.join('\n')] : []),
+    ...steps.flatMap(({ title, parts }, index) => [`## ${index + 1}. ${title}`, ...parts.filter(Boolean)]),
+  ].join('\n\n')}\n`
+}
+
+const destinationOf = ({ destination, nodes: [node] }: Plan): string =>
+  destination?.access.bootstrapServers ?? (node ? kafkaAddressOf(node) : '')
+
+function grantStep({ plan, file }: Writing): Step[] {
+  const sides = sidesToGrant(plan)
+  const iam = (['source', 'destination'] as const).filter(side => plan.grants[side].length > 0 && plan[side]?.usesIam)
+  if (sides.length + iam.length === 0) return []
+  const parts = [
+    sides.length > 0 &&
+      `Read the script, which needs Kafka's \`kafka-acls\`. Pass it an administrator's client file for the ${sides.join(' and for the ')}.`,
+    sides.length > 0 && block(`sh ${file('grants.sh')} ${sides.map(adminFileOf).join(' ')}`),
+    ...iam.map(
+      side =>
+        `Add the actions in ${side === 'source' ? 'docs/sources.md' : 'docs/client-mode.md'} to the IAM policy for the ${side}.`,
+    ),
+  ]
+  return [{ title: 'Grant the missing permissions', parts }]
+}
+
+function brokerFileStep({ plan: { destination, choice }, place, file }: Writing): Step[] {
+  if (!destination || choice.mode !== 'joined') return []
+  const hidden = [...sharedWithBrokers(destination, place)].flatMap(([name, value]) =>
+    value.includes('${file:') ? `\`${name}\`` : [],
+  )
+  if (hidden.length === 0) return []
+  const parts = [
+    `A node authenticates as the brokers do. They hide ${listed(hidden)}, so copy a broker's \`server.properties\`. The copy must have these values themselves, not references.`,
+    block(`install -m 600 BROKER_PROPERTIES ${file(BROKER_FILE)}`),
+  ]
+  return [{ title: "Copy the brokers' secrets", parts }]
+}
+
+function startStep({ plan, place, file }: Writing): Step {
+  const { nodes, destination, choice } = plan
+  const [first] = nodes
+  const all = new Map([...(first ? nodeProperties(plan, first, place) : []), ...plan.source.access.security])
+  const needs = [all, plan.source.access.security].map(dependenciesOf)
+  const files = [...new Set(needs.flatMap(need => need.files))].filter(path => !path.startsWith(place.directory))
+  const variables = [...new Set(needs.flatMap(need => need.variables))]
+  const isJoined = destination !== undefined && choice.mode === 'joined'
+  const listeners = isJoined ? listenersOf(destination).listeners : []
+  const addresses = nodes.flatMap(node => listeners.map((_, index) => kafkaAddressOf(node, index)))
+  const parts = [
+    [
+      files.length > 0 &&
+        `A node reads the plan's directory and ${files.map(path => `\`${path}\``).join(', ')}. On another host, copy them to the same paths.`,
+      variables.length > 0 && `Set ${variables.join(', ')} in its environment.`,
+      isJoined && `Brokers and clients must reach ${addresses.join(', ')}.`,
+      listeners.some(({ protocol }) => protocol.endsWith('SSL')) &&
+        "The key store must have a certificate for the node's host.",
+      !destination && `Clients reach it at ${destinationOf(plan)}, without authentication (docs/security.md).`,
+      nodes.length > 1 && 'The REST API uses HTTP, so keep it on a private network, or enable TLS (docs/security.md).',
+      'Back up `secret.key`. The check names every problem, with its remedy.',
+    ]
+      .filter(Boolean)
+      .join(' '),
+    block(`lockstep server --config ${file(nodeFileOf(plan, 0))} --check`),
+    `Start ${nodes.length === 1 ? 'the node in a terminal of its own' : `the nodes on ${listed(nodes.map(({ host }) => host))}`}, and wait for \`the node is ready\`. For a service, see docs/installation.md, or use \`values.yaml\` with Helm.`,
+    ...nodes.map((_, index) => block(`lockstep server --config ${file(nodeFileOf(plan, index))}`)),
+  ]
+  return { title: nodes.length === 1 ? 'Start the node' : 'Start the nodes', parts }
+}
+
+function linkStep({ plan, lockstep, file }: Writing): Step {
+  const [node] = plan.nodes
+  const synced = plan.syncsAcls ? 'configs, group offsets and ACLs' : 'configs and group offsets'
+  const parts = [
+    block(lockstep(`apply -f ${file('links.yaml')}`)),
+    `The link copies the topics, and syncs their ${synced}. Follow it at ${node && restUrlOf(plan, node)}/, as the user in \`users\`.` +
+      (plan.choice.mode === 'client' ? ' Read a mirror only once it is `HEALTHY`.' : ''),
+  ]
+  return { title: 'Create the link', parts }
+}
+
+function cutoverStep({ plan, lockstep }: Writing): Step {
+  const { blocksWrites, sourceAllowsEveryone, source, request } = plan
+  const cutover = `cutover --link ${request.link}`
+  const options = blocksWrites
+    ? ` --block-writes --source-allows-everyone ${sourceAllowsEveryone ?? 'ALLOW_EVERYONE'}`
+    : ''
+  const parts = [
+    [
+      blocksWrites
+        ? 'The cutover blocks writes at the source with an ACL. First stop the producers that use `acks=0` or that ACLs do not bind, such as super users.'
+        : 'No ACL can block the producers at this source, so stop them first.',
+      source.selected.some(topic => topic.isTransactional !== false) && 'Stop Flink jobs with a savepoint.',
+      blocksWrites &&
+        sourceAllowsEveryone === undefined &&
+        "Replace ALLOW_EVERYONE with the source's `allow.everyone.if.no.acl.found`, which its brokers hide.",
+      'The command prints a readiness report, and asks before it changes anything. If the link is not ready, it exits with 3, and you can repeat it.',
+    ]
+      .filter(Boolean)
+      .join(' '),
+    block(lockstep(cutover + options)),
+    `When it exits with 0, **restart all clients** against ${destinationOf(plan)}. A DNS change alone can make a consumer skip records.`,
+    `If it times out, or you press Ctrl-C, it rolls back. To return later, stop the clients${blocksWrites ? `, run \`${lockstep(`${cutover} --unblock`)}\`` : ''} and start them against the source. Records written since the cutover stay at the destination.`,
+  ]
+  return { title: 'Cut over', parts }
+}
+
+function finishStep({ plan, lockstep }: Writing): Step {
+  const { request, destination, choice, nodes } = plan
+  const { bootstrapServers = '', file: clientFile } = destination?.access ?? {}
+  const admin = plan.grants.destination.length > 0 ? adminFileOf('destination') : clientFile && shellWord(clientFile)
+  const parts = [
+    'Delete the link once you will not return, and the web UI reports no stranded records.',
+    block(lockstep(`link delete ${request.link}`)),
+    destination &&
+      choice.mode === 'joined' &&
+      nodes.length > 1 &&
+      'Drain and unregister all nodes but one (docs/joining.md).',
+    destination && "Stop Lockstep, and remove its topics from the destination with an administrator's client file.",
+    destination &&
+      block(
+        `lockstep uninstall --bootstrap-server ${shellWord(bootstrapServers)}${admin ? ` --command-config ${admin}` : ''}`,
+      ),
+    sidesToGrant(plan).length > 0 &&
+      `Remove the grants of \`grants.sh\`${plan.syncsAcls ? ", and the copies of the source's at the destination" : ''}.`,
+  ]
+  return { title: 'Finish', parts }
+}
+
+function recoverySteps({ plan, lockstep }: Writing): Step[] {
+  const { link } = plan.request
+  const failover = `mirror failover --link ${link} --pattern '.*'`
+  const rehearse = [
+    'The dry run shows what a failover would lose and repeat. Install the alerts (docs/monitoring.md): one fires if the recovery point is 5 minutes old. Prepare a way to restart all clients.',
+    block(lockstep(`${failover} --dry-run`)),
+  ]
+  const act = [
+    'A failover cannot be undone. If clients can still write to the source, stop them first. If the source will return in time, wait: mirroring resumes by itself.',
+    block(lockstep(`${failover} --wait`)),
+    `When it exits with 0, **restart all clients** against ${destinationOf(plan)}. A DNS change alone can make a consumer skip records. Groups resume at the recovery point, and repeat later records.` +
+      (plan.applications.streams.length > 0 ? ' Start Kafka Streams with an empty `state.dir`.' : ''),
+    'Keep clients away from the old source. For a failback, see docs/disaster-recovery.md.' +
+      (plan.choice.mode === 'joined' ? ' If no node can run, see docs/kill-switch.md.' : ''),
+  ]
+  return [
+    { title: 'Check readiness', parts: rehearse },
+    { title: 'Fail over, when the source is lost', parts: act },
+  ]
+}

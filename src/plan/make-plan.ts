@@ -1,0 +1,96 @@
+/** Reads both clusters and decides on a plan. It changes neither of them. */
+import { hostname } from 'node:os'
+import { messageOf } from '../core/errors.ts'
+import type { Finding } from '../core/findings.ts'
+import { AclResource } from '../metadata/authorizer.ts'
+import { type Applications, applicationsOf } from './applications.ts'
+import { chooseMode, type ModeChoice } from './choose-mode.ts'
+import { type Estimates, estimate, fillOf } from './estimates.ts'
+import { planFindings } from './plan-findings.ts'
+import type { NodeAddress, PlanRequest } from './plan-request.ts'
+import { type ClusterScan, scanCluster } from './scan/cluster-scan.ts'
+import { deniesAnyTopic, destinationGrants, type Grant, sourceGrants } from './scan/missing-grants.ts'
+import { type SourceScan, scanSource } from './scan/source-scan.ts'
+
+export interface Plan {
+  readonly request: PlanRequest
+  readonly source: SourceScan
+  readonly destination: ClusterScan | undefined
+  readonly applications: Applications
+  readonly choice: ModeChoice
+  readonly estimates: Estimates
+  /** The nodes that get a properties file. */
+  readonly nodes: readonly NodeAddress[]
+  readonly grants: { readonly source: readonly Grant[]; readonly destination: readonly Grant[] }
+  readonly syncsAcls: boolean
+  /** The cutover can block the source's producers with an ACL. */
+  readonly blocksWrites: boolean
+  /** Undefined if it is unknown. */
+  readonly sourceAllowsEveryone: boolean | undefined
+  /** Undefined if the destination's default suffices. */
+  readonly replicationFactor: number | undefined
+  readonly findings: readonly Finding[]
+}
+
+const REST_PORT = 8090
+
+/** Rejects if a cluster cannot be reached, or the requested mode is impossible. */
+export async function makePlan(request: PlanRequest): Promise<Plan> {
+  const { progress, purpose } = request
+  if (request.destination) progress('Checking the destination')
+  const destination =
+    request.destination &&
+    (await scanCluster(request.destination).catch(cause => {
+      throw new Error(`the destination cannot be used: ${messageOf(cause)}`, { cause })
+    }))
+  const source = await scanSource(request, destination?.clusterId ?? '')
+  const fill = fillOf(source, destination?.brokers.length ?? 1)
+  const choice = chooseMode(request, { source, destination, fillMs: fill.startMs })
+  const hasAuthorizer = (scan: ClusterScan | undefined): boolean =>
+    scan !== undefined && scan.acls !== 'no authorizer' && !scan.usesIam
+  const blocksWrites = purpose === 'migration' && hasAuthorizer(source)
+  progress('Checking permissions')
+  const [ofSource, ofDestination, sourceAllowsEveryone] = await Promise.all([
+    sourceGrants(source, blocksWrites),
+    destination && choice.mode === 'client' ? destinationGrants(destination, source) : [],
+    request.sourceAllowsEveryone ?? allowsEveryone(source),
+  ])
+  const facts = {
+    request,
+    source,
+    destination,
+    applications: applicationsOf(source),
+    choice,
+    estimates: estimate(source, { mode: choice.mode, fill, lineBytesPerSecond: request.bytesPerSecond }),
+    nodes: request.nodes.length > 0 ? request.nodes : [{ host: ownHost(choice, destination), restPort: REST_PORT }],
+    grants: { source: ofSource, destination: ofDestination },
+    syncsAcls: hasAuthorizer(source) && hasAuthorizer(destination),
+    blocksWrites,
+    sourceAllowsEveryone,
+    replicationFactor: replicationFactorOf(source, destination),
+  }
+  return { ...facts, findings: planFindings(facts) }
+}
+
+/** Brokers hide the value, so it can only be known to be false. With a wildcard ACL, it has no effect on topics. */
+async function allowsEveryone(source: SourceScan): Promise<boolean | undefined> {
+  const { brokerConfig, acls, manager } = source
+  if (brokerConfig && !manager && !brokerConfig.has('allow.everyone.if.no.acl.found')) return false
+  const hasWildcard =
+    Array.isArray(acls) && acls.some(acl => acl.resourceType === AclResource.TOPIC && acl.resourceName === '*')
+  return hasWildcard || (await deniesAnyTopic(source)) ? false : undefined
+}
+
+/** Brokers on loopback run on this machine. Only Kafka brokers and clients need to reach a single node. */
+function ownHost({ mode }: ModeChoice, destination: ClusterScan | undefined): string {
+  const host = destination?.brokers[0]?.host ?? ''
+  if (mode === 'client') return '127.0.0.1'
+  return /^(localhost|127\.[\d.]+|::1)$/.test(host) ? host : hostname()
+}
+
+function replicationFactorOf({ selected }: SourceScan, destination: ClusterScan | undefined): number | undefined {
+  const wanted = selected.reduce((most, topic) => Math.max(most, topic.replicationFactor), 0)
+  const factor = Math.min(wanted, destination?.brokers.length ?? 0)
+  // A service that hides its default may refuse a factor below 3.
+  return factor > Number(destination?.brokerConfig?.get('default.replication.factor')?.value ?? 2) ? factor : undefined
+}

@@ -1,0 +1,208 @@
+/** What will not move, what needs care and what could not be read. */
+import { CONTROL_BATCH_READERS } from '../core/control-batch-readers.ts'
+import { type Finding, type FindingStatus, finding, worstFirst } from '../core/findings.ts'
+import { listed } from '../core/listed.ts'
+import { copiedTopicConfigs } from '../link/config/topic-rules.ts'
+import { AclResource } from '../metadata/authorizer.ts'
+import type { Plan } from './make-plan.ts'
+import { mayHaveGaps } from './scan/source-scan.ts'
+import type { TopicInventory } from './scan/topic-inventory.ts'
+
+type Facts = Omit<Plan, 'findings'>
+
+/** No finding if the list is empty. */
+const about = (
+  status: FindingStatus,
+  subject: string,
+  names: readonly string[],
+  text: (list: string) => string,
+): Finding[] => (names.length === 0 ? [] : [finding(status, subject, text(listed(names, 5)))])
+
+const when = (condition: unknown, status: FindingStatus, subject: string, message: string): Finding[] =>
+  condition ? [finding(status, subject, message)] : []
+
+const topicsWhere = ({ source }: Facts, test: (topic: TopicInventory) => unknown): string[] =>
+  source.selected.filter(test).map(({ name }) => name)
+
+export function planFindings(plan: Facts): Finding[] {
+  const ofPreflight = plan.source.preflight.filter(({ status }) => status === 'WARNING')
+  return [
+    ...ofPreflight.map(each => ({ ...each, subject: 'source' })),
+    ...unknowns(plan),
+    ...ofTopics(plan),
+    ...ofDestination(plan),
+    ...ofApplications(plan),
+    ...ofAccess(plan),
+  ].sort(worstFirst)
+}
+
+function unknowns(plan: Facts): Finding[] {
+  const { source, grants } = plan
+  const unknown = (what: string, test: (topic: TopicInventory) => boolean): Finding[] =>
+    about('WARNING', 'unknown', topicsWhere(plan, test), list => `${what} ${list}.`)
+  return [
+    ...when(
+      grants.source.length > 0,
+      'WARNING',
+      'unknown',
+      'The source hides what the principal may not describe. Grant the missing permissions, and plan again for a complete inventory.',
+    ),
+    ...unknown('The source did not report the size of', ({ bytes }) => bytes === undefined),
+    ...unknown('Tiered storage hides the size of', ({ isTiered }) => isTiered),
+    ...unknown('The source did not report the offsets of', ({ endOffsets }) => endOffsets === undefined),
+    ...unknown('The source did not report the configs of', ({ isCompacted }) => isCompacted === undefined),
+    ...unknown('It is unknown whether transactions write to', ({ isTransactional }) => isTransactional === undefined),
+    ...when(
+      !source.groups,
+      'WARNING',
+      'unknown',
+      "The source's groups could not be listed in full. Start all its brokers.",
+    ),
+  ]
+}
+
+function ofTopics(plan: Facts): Finding[] {
+  const { source, estimates, choice, grants } = plan
+  const synced = copiedTopicConfigs(source.configs)
+  const unsynced = [...new Set(source.selected.flatMap(({ overrides }) => overrides))].filter(key => !synced.has(key))
+  const absent = source.topicFilters
+    .filter(
+      ({ filterType, patternType, name }) => filterType === 'INCLUDE' && patternType === 'LITERAL' && name !== '*',
+    )
+    .flatMap(({ name }) => (source.topics.some(topic => topic.name === name) ? [] : name))
+  return [
+    ...when(
+      source.selected.length === 0 && grants.source.length === 0,
+      'FAILED',
+      'topics',
+      'No topic of the source matches the selection.',
+    ),
+    ...about('WARNING', 'topics', absent, list => `The source does not show ${list}. Check the names in --topics.`),
+    ...when(
+      estimates.copyMs === Infinity,
+      'FAILED',
+      'line',
+      'The source writes faster than the link would copy. Check --bandwidth, or select fewer topics.',
+    ),
+    ...when(
+      estimates.isLimitedByBuffer,
+      'INFO',
+      'line',
+      "The source's socket.send.buffer.bytes limits the copy at this latency. Set it to -1.",
+    ),
+    ...about('INFO', 'topics', source.leftOut, list => `The link does not mirror ${list} automatically.`),
+    ...when(
+      source.leftOut.includes('_schemas'),
+      'WARNING',
+      'schemas',
+      'The source has a schema registry. Add schema sync to links.yaml (docs/schemas.md).',
+    ),
+    ...about('INFO', 'configs', unsynced.sort(), list => `Source topics set configs that are not synced: ${list}.`),
+    ...about(
+      'WARNING',
+      'markers',
+      choice.mode === 'client' ? topicsWhere(plan, mayHaveGaps) : [],
+      list => `Offset gaps get markers in ${list}. ${CONTROL_BATCH_READERS}`,
+    ),
+  ]
+}
+
+function ofDestination(plan: Facts): Finding[] {
+  const { destination, choice, request, nodes, estimates } = plan
+  const existing = new Set(destination?.topics.map(({ name }) => name))
+  return [
+    ...about(
+      'FAILED',
+      'topics',
+      topicsWhere(plan, ({ name }) => existing.has(name)),
+      list => `The destination already has ${list}. Delete such a topic there, or leave it out with --exclude-topics.`,
+    ),
+    ...when(
+      existing.has('__lockstep_state') || existing.has('__lockstep_client_state'),
+      'WARNING',
+      'nodes',
+      'The destination has had Lockstep nodes. Apply links.yaml to them, or replace secret.key with their key.',
+    ),
+    ...when(
+      request.purpose === 'disaster-recovery' && nodes.length < estimates.nodes,
+      'WARNING',
+      'nodes',
+      `Mirroring stops while a single node is down. Name ${estimates.nodes} hosts with --node.`,
+    ),
+    ...when(
+      choice.mode === 'client' && destination?.manager,
+      'INFO',
+      'destination',
+      `Lockstep has not been run with ${destination?.manager} itself. Read its section in docs/client-mode.md.`,
+    ),
+    ...when(
+      choice.mode === 'client' && destination?.acls === 'no authorizer',
+      'WARNING',
+      'destination',
+      'The destination has no authorizer, so keep producers away from the mirrors yourself. A write fails a mirror.',
+    ),
+    ...when(
+      choice.mode === 'client' && destination?.usesIam,
+      'WARNING',
+      'destination',
+      'ACLs do not bind IAM identities. Withhold kafka-cluster:WriteData from applications until the mirrors have stopped.',
+    ),
+  ]
+}
+
+function ofApplications(plan: Facts): Finding[] {
+  const { streams, connect, mirrorMaker } = plan.applications
+  return [
+    ...about('INFO', 'Streams', streams, list => `Move each application with all its topics, such as ${list}.`),
+    ...about(
+      'INFO',
+      'Connect',
+      connect,
+      list => `Start the workers at the destination only once ${list} are writable there.`,
+    ),
+    ...about(
+      'WARNING',
+      'MirrorMaker',
+      mirrorMaker,
+      list => `MirrorMaker owns ${list}. Exclude them, unless it moves too (docs/mirror-maker.md).`,
+    ),
+    ...about(
+      'INFO',
+      'transactions',
+      topicsWhere(plan, topic => topic.isTransactional),
+      list => `The producers of ${list} get new producer ids. A Flink sink then needs a new uid (docs/migration.md).`,
+    ),
+  ]
+}
+
+function ofAccess({ source, destination, syncsAcls }: Facts): Finding[] {
+  const acls = Array.isArray(source.acls) ? source.acls : []
+  const principals = [...new Set(acls.map(({ principal }) => principal))].filter(
+    name => name !== 'User:*' && name !== source.principal,
+  )
+  const hasWideAcls = acls.some(
+    ({ resourceName, resourceType }) => resourceName === '*' || resourceType === AclResource.CLUSTER,
+  )
+  const mayBeOpen =
+    destination?.manager === 'Amazon MSK' || destination?.brokerConfig?.has('allow.everyone.if.no.acl.found')
+  return [
+    ...about(
+      'INFO',
+      'users',
+      principals.sort(),
+      list => `Credentials and quotas do not move. Create them at the destination for ${list}.`,
+    ),
+    ...when(
+      acls.length > 0 && !syncsAcls,
+      'WARNING',
+      'ACLs',
+      "The source's ACLs are not synced, because the destination has no authorizer that Lockstep can use.",
+    ),
+    ...when(
+      syncsAcls && hasWideAcls && mayBeOpen,
+      'WARNING',
+      'ACLs',
+      "If the destination has allow.everyone.if.no.acl.found=true, the source's wildcard and cluster ACLs lock out its other clients. Narrow acl.filters in links.yaml.",
+    ),
+  ]
+}

@@ -1,0 +1,41 @@
+/** What `lockstep plan` is asked for. */
+import type { HostCluster } from '../kill-switch/host-cluster.ts'
+
+export const purposes = ['migration', 'disaster-recovery'] as const
+export const modes = ['client', 'joined', 'standalone'] as const
+export type Mode = (typeof modes)[number]
+
+export interface ClusterAccess {
+  readonly bootstrapServers: string
+  readonly cluster: HostCluster
+  /** The security properties of the client file, with references in place of its secrets. */
+  readonly security: ReadonlyMap<string, string>
+  /** The absolute path of the client file. */
+  readonly file: string | undefined
+}
+
+export interface NodeAddress {
+  readonly host: string
+  /** The Kafka listeners take the ports that follow. */
+  readonly restPort: number
+}
+
+export interface PlanRequest {
+  readonly purpose: (typeof purposes)[number]
+  readonly link: string
+  readonly source: ClusterAccess
+  /** Undefined if a standalone node is to be the destination. */
+  readonly destination: ClusterAccess | undefined
+  readonly mode: Mode | undefined
+  /** The link properties that select topics and groups. */
+  readonly selection: ReadonlyMap<string, string>
+  /** Empty for one node on this machine. */
+  readonly nodes: readonly NodeAddress[]
+  /** The source's `allow.everyone.if.no.acl.found`, if the operator has stated it. */
+  readonly sourceAllowsEveryone: boolean | undefined
+  /** The assumed rate of the line. */
+  readonly bytesPerSecond: number
+  /** How long the write rates are observed. */
+  readonly sampleMs: number
+  readonly progress: (step: string) => void
+}

@@ -1,0 +1,128 @@
+/** Reads what a plan needs of either cluster. A value that could not be read is undefined. */
+import type { Acl } from '../../client/acl-requests.ts'
+import { checked } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { SourceBroker } from '../../core/cluster-metadata.ts'
+import { OPERATIONS_OMITTED } from '../../destination/client/cache/cluster-facts.ts'
+import { ConfigSource } from '../../metadata/config-resolution.ts'
+import { ConfigResourceType } from '../../metadata/metadata-image.ts'
+import { MetadataApi, type MetadataResponse } from '../../protocol/messages/03-metadata.ts'
+import { ApiVersionsApi } from '../../protocol/messages/18-api-versions.ts'
+import { DescribeConfigsApi } from '../../protocol/messages/32-describe-configs.ts'
+import { DescribeClusterApi } from '../../protocol/messages/60-describe-cluster.ts'
+import type { ClusterAccess } from '../plan-request.ts'
+
+export type DescribedTopic = MetadataResponse['topics'][number] & { readonly name: string }
+
+export interface BrokerConfig {
+  /** Null if the broker hides it. */
+  readonly value: string | null
+  /** False for a default. */
+  readonly isSet: boolean
+}
+
+export interface ClusterScan {
+  readonly access: ClusterAccess
+  readonly clusterId: string
+  readonly brokers: readonly SourceBroker[]
+  /** Those that the principal may describe. */
+  readonly topics: readonly DescribedTopic[]
+  readonly acls: readonly Acl[] | 'no authorizer' | undefined
+  /** The authorized operations on the cluster, as bits. */
+  readonly operations: number | undefined
+  /** The effective configs of one broker. */
+  readonly brokerConfig: ReadonlyMap<string, BrokerConfig> | undefined
+  /** Undefined also for a cluster with ZooKeeper. */
+  readonly metadataVersion: number | undefined
+  /** The name of a managed service or of an operator that owns the brokers. */
+  readonly manager: string | undefined
+  /** As ACLs name it, if the credentials reveal it. */
+  readonly principal: string | undefined
+  readonly usesIam: boolean
+}
+
+const SERVICES: readonly (readonly [RegExp, string])[] = [
+  [/\.amazonaws\.com(\.cn)?$/, 'Amazon MSK'],
+  [/\.confluent\.cloud$/, 'Confluent Cloud'],
+  [/\.aivencloud\.com$/, 'Aiven'],
+  [/\.cloud\.goog$/, 'Google Managed Service for Apache Kafka'],
+]
+/** The first Metadata version with authorized operations. */
+const OPERATIONS_VERSION = 8
+
+/** Resolves to undefined in place of an error. */
+export const orUnknown = <T>(read: Promise<T>): Promise<T | undefined> => read.catch(() => undefined)
+
+/** Rejects if the cluster cannot be reached. */
+export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
+  const { kafka } = access.cluster
+  const { clusterId, brokers } = await kafka.pool.metadata([])
+  const [topics, acls, operations, brokerConfig, metadataVersion, users] = await Promise.all([
+    describeTopics(kafka, null),
+    orUnknown(kafka.describeAcls().then(found => found ?? ('no authorizer' as const))),
+    orUnknown(clusterOperations(kafka)),
+    orUnknown(describeBroker(access, brokers[0]?.id ?? -1)),
+    orUnknown(featureLevel(kafka, 'metadata.version')),
+    kafka.pool.userNames(),
+  ])
+  const usesIam = [...access.security.values()].some(value => /AWS_MSK_IAM|IAMOAuthBearer/.test(value))
+  const usesSasl = /^SASL/i.test(access.security.get('security.protocol') ?? '')
+  const user = users[0] ?? (usesSasl ? undefined : 'ANONYMOUS')
+  // An EC2 instance has a name under amazonaws.com too.
+  const hosts = brokers.map(({ host }) => host).filter(host => !/^(ec2|ip)-|\.elb\./.test(host))
+  const isStrimzi = /CONTROLPLANE-9090|REPLICATION-9091/i.test(brokerConfig?.get('listeners')?.value ?? '')
+  const service = SERVICES.find(([pattern]) => hosts.some(host => pattern.test(host)))?.[1]
+  const manager = usesIam ? 'Amazon MSK' : isStrimzi ? 'Strimzi' : service
+  const principal = user === undefined ? undefined : `User:${user}`
+  return {
+    access,
+    clusterId,
+    brokers,
+    topics,
+    acls,
+    operations,
+    brokerConfig,
+    metadataVersion,
+    manager,
+    principal,
+    usesIam,
+  }
+}
+
+/** `null` stands for all topics. A broker also reports the authorized operations of a topic that does not exist. */
+export async function describeTopics(kafka: KafkaClient, names: readonly string[] | null): Promise<DescribedTopic[]> {
+  if (names?.length === 0) return []
+  const { response } = await kafka.pool.sendToAny(to =>
+    to.send(MetadataApi, {
+      topics: names?.map(name => ({ name })) ?? null,
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: (to.versionFor(MetadataApi.key) ?? 0) >= OPERATIONS_VERSION,
+    }),
+  )
+  return response.topics.map(topic => ({ ...topic, name: topic.name ?? '' }))
+}
+
+async function clusterOperations({ pool }: KafkaClient): Promise<number | undefined> {
+  const { response } = await pool.sendToAny(to =>
+    to.send(DescribeClusterApi, { includeClusterAuthorizedOperations: true }),
+  )
+  const bits = checked('DescribeCluster', response).clusterAuthorizedOperations
+  return bits === OPERATIONS_OMITTED ? undefined : bits
+}
+
+async function describeBroker({ cluster }: ClusterAccess, brokerId: number): Promise<Map<string, BrokerConfig>> {
+  const resources = [
+    { resourceType: ConfigResourceType.BROKER, resourceName: String(brokerId), configurationKeys: null },
+  ]
+  const { results } = await cluster.send(brokerId, DescribeConfigsApi, { resources })
+  const { configs } = checked('DescribeConfigs', results[0])
+  return new Map(
+    configs.map(({ name, value, configSource }) => [name, { value, isSet: configSource !== ConfigSource.DEFAULT }]),
+  )
+}
+
+async function featureLevel({ pool }: KafkaClient, feature: string): Promise<number | undefined> {
+  const request = { clientSoftwareName: 'lockstep', clientSoftwareVersion: 'unknown' }
+  const { response } = await pool.sendToAny(to => to.send(ApiVersionsApi, request, { version: 3 }))
+  return response.finalizedFeatures.find(({ name }) => name === feature)?.maxVersionLevel
+}

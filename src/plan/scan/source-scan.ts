@@ -1,0 +1,115 @@
+/** Runs the link's preflight checks against the source, and takes an inventory of what the link would copy. */
+import { mapBounded } from '../../core/bounded-work.ts'
+import { systemClock } from '../../core/clock.ts'
+import type { Finding } from '../../core/findings.ts'
+import { silentLogger } from '../../core/logger.ts'
+import { type SourceSample, sampleSource } from '../../destination/client/preview/source-sample.ts'
+import { CheckList } from '../../link/api/check-list.ts'
+import { connectionSettings } from '../../link/config/connection-settings.ts'
+import { type LinkConfigs, parseLinkConfigs } from '../../link/config/link-configs.ts'
+import { isSelected, type NameFilter, parseNameFilters } from '../../link/config/name-filters.ts'
+import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../link/config/topic-rules.ts'
+import type { SourceCluster, SourceGroup, SourceSurvey } from '../../link/ports/index.ts'
+import { checkReach } from '../../link/remote/checks/reach-checks.ts'
+import { kafkaSource } from '../../source/source-cluster.ts'
+import type { PlanRequest } from '../plan-request.ts'
+import { type ClusterScan, orUnknown, scanCluster } from './cluster-scan.ts'
+import { inventoryOf, type TopicInventory, total } from './topic-inventory.ts'
+
+export interface SourceScan extends ClusterScan {
+  /** The link's selection, with the defaults of all other properties. */
+  readonly configs: LinkConfigs
+  readonly topicFilters: readonly NameFilter[]
+  readonly groupFilters: readonly NameFilter[]
+  readonly preflight: readonly Finding[]
+  readonly line: SourceSurvey['line']
+  readonly selected: readonly TopicInventory[]
+  /** Selected, but never mirrored automatically. */
+  readonly leftOut: readonly string[]
+  /** Undefined if the list is incomplete. */
+  readonly groups: readonly SourceGroup[] | undefined
+  /** Of the topics that may have the most offset gaps. */
+  readonly samples: readonly SourceSample[]
+}
+
+const SAMPLED_TOPICS = 20
+
+export const mayHaveGaps = ({ isCompacted, isTransactional }: TopicInventory): boolean =>
+  isCompacted === true || isTransactional === true
+
+export const offsetsIn = ({ startOffsets = [], endOffsets = [] }: TopicInventory): number =>
+  Math.max(0, (total(endOffsets) ?? 0) - (total(startOffsets) ?? 0))
+
+/** Rejects if the source cannot be reached, or is the destination. */
+export async function scanSource(request: PlanRequest, destinationId: string): Promise<SourceScan> {
+  const { link, source: access, progress } = request
+  const { configs } = parseLinkConfigs(new Map([['bootstrap.servers', access.bootstrapServers], ...request.selection]))
+  const settings = {
+    ...connectionSettings(configs, { name: link, remoteClusterId: undefined }),
+    ...access.cluster.kafka.options.settings,
+  }
+  const source = kafkaSource({ clock: systemClock, random: Math.random, logger: silentLogger }).open(settings)
+  try {
+    progress('Checking the source')
+    const survey = await source.survey()
+    const checks = new CheckList()
+    const securityProtocol = access.security.get('security.protocol')?.toUpperCase() ?? 'PLAINTEXT'
+    checkReach(checks, survey, {
+      link,
+      securityProtocol,
+      expectedClusterId: undefined,
+      ownClusterId: destinationId,
+      neededApis: () => true,
+    })
+    const failed = checks.results.find(({ status }) => status === 'FAILED')
+    if (failed)
+      throw new Error(`the source cannot be used. ${failed.message}${failed.hint ? `\nHint: ${failed.hint}` : ''}`)
+
+    const scan = await scanCluster(access)
+    const topicFilters = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
+    const groupFilters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+    const matching = scan.topics.filter(({ name }) => !isNeverMirrored(name) && isSelected(topicFilters, name))
+    const topics = matching
+      .filter(({ name }) => !isLeftOutOfAutoCreate(name))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+    progress(`Measuring ${topics.length} topics`)
+    const [selected, listing] = await Promise.all([
+      inventoryOf(scan, topics, request.sampleMs),
+      orUnknown(source.listGroups()),
+    ])
+    progress('Sampling offset gaps')
+    return {
+      ...scan,
+      configs,
+      topicFilters,
+      groupFilters,
+      preflight: checks.results,
+      line: survey.line,
+      selected,
+      leftOut: matching.map(({ name }) => name).filter(isLeftOutOfAutoCreate),
+      groups: listing?.problem ? undefined : listing?.groups.filter(({ groupId }) => isSelected(groupFilters, groupId)),
+      samples: request.destination ? await sampleGaps(source, selected) : [],
+    }
+  } finally {
+    await source.close()
+  }
+}
+
+/** The same sample as in the dry run of a mirror in client mode. */
+async function sampleGaps(source: SourceCluster, topics: readonly TopicInventory[]): Promise<SourceSample[]> {
+  const largest = topics
+    .filter(mayHaveGaps)
+    .sort((a, b) => offsetsIn(b) - offsetsIn(a))
+    .slice(0, SAMPLED_TOPICS)
+  const samples = await mapBounded(largest, 4, ({ name, startOffsets = [], endOffsets = [] }) =>
+    orUnknown(
+      sampleSource({
+        startOffsets,
+        endOffsets: async () => new Map(endOffsets.entries()),
+        readBatches: (partition, offset, maxBytes) =>
+          source.readBatches(name, partition, { offset, maxBytes, isolation: 'read_committed' }),
+      }),
+    ),
+  )
+  return samples.filter(sample => sample !== undefined)
+}

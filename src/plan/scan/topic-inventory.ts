@@ -1,0 +1,138 @@
+/** Reads the size, the write rate, the configs and the producers of source topics. Unknown values are undefined. */
+import { describeConfigs } from '../../client/cluster-requests.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { mapAll, mapBounded } from '../../core/bounded-work.ts'
+import { sleep, systemClock } from '../../core/clock.ts'
+import type { HostCluster } from '../../kill-switch/host-cluster.ts'
+import { ConfigSource } from '../../metadata/config-resolution.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { DescribeLogDirsApi } from '../../protocol/messages/35-describe-log-dirs.ts'
+import { type ClusterScan, type DescribedTopic, orUnknown } from './cluster-scan.ts'
+
+export interface TopicInventory {
+  readonly name: string
+  readonly partitions: number
+  readonly replicationFactor: number
+  /** Of one replica, without tiered storage. */
+  readonly bytes: number | undefined
+  readonly recordsPerSecond: number | undefined
+  readonly bytesPerSecond: number | undefined
+  readonly busyPartitions: number
+  /** By partition. */
+  readonly startOffsets: readonly number[] | undefined
+  readonly endOffsets: readonly number[] | undefined
+  readonly isCompacted: boolean | undefined
+  readonly isTiered: boolean
+  /** A transactional producer has written within `producer.id.expiration.ms`. */
+  readonly isTransactional: boolean | undefined
+  /** The names of the configs that the topic sets itself. */
+  readonly overrides: readonly string[]
+}
+
+type Place = { readonly topic: string; readonly partition: number; readonly leader: number }
+type Configs = Pick<TopicInventory, 'isCompacted' | 'isTiered' | 'overrides'>
+
+const CONFIGS_PER_REQUEST = 500
+
+/** Undefined if any value is. */
+export const total = (values: readonly (number | undefined)[]): number | undefined =>
+  values.reduce<number | undefined>(
+    (sum, value) => (sum === undefined || value === undefined ? undefined : sum + value),
+    0,
+  )
+
+const allKnown = <T>(values: readonly (T | undefined)[]): T[] | undefined =>
+  values.every(value => value !== undefined) ? [...values] : undefined
+
+export async function inventoryOf(
+  scan: ClusterScan,
+  topics: readonly DescribedTopic[],
+  sampleMs: number,
+): Promise<TopicInventory[]> {
+  const { cluster } = scan.access
+  const { client } = cluster
+  const places = topics.map(({ name, partitions }) =>
+    partitions
+      .map(({ partitionIndex: partition, leaderId: leader }) => ({ topic: name, partition, leader }))
+      .sort((a, b) => a.partition - b.partition),
+  )
+  // All calls start in one turn, so each broker gets one request.
+  const each = <T>(read: (place: Place) => Promise<T>): Promise<(T | undefined)[][]> =>
+    mapAll(places, ofTopic =>
+      mapAll(ofTopic, async place => (place.leader < 0 ? undefined : await orUnknown(read(place)))),
+    )
+  const snapshot = async () => {
+    const atMs = systemClock.monotonicMs()
+    const [ends, sizeOf] = await Promise.all([
+      each(({ leader, topic, partition }) => client.highWatermark(leader, topic, partition)),
+      replicaSizes(cluster),
+    ])
+    return { atMs, ends, sizes: places.map(ofTopic => ofTopic.map(sizeOf)) }
+  }
+  // The first requests wait for connections, which would count as time without writes.
+  const starts = await each(({ leader, topic, partition }) => client.logStart(leader, topic, partition))
+  const first = await snapshot()
+  const [configs, producers] = await Promise.all([
+    readConfigs(cluster.kafka, topics),
+    each(({ leader, topic, partition }) =>
+      client
+        .producerStates(leader, topic, partition)
+        .then(all => all.some(producer => producer.coordinatorEpoch >= 0 || producer.transactionStart !== undefined)),
+    ),
+    sleep(systemClock, sampleMs),
+  ])
+  const last = await snapshot()
+  const seconds = (last.atMs - first.atMs) / 1000
+  return topics.map(({ name, partitions }, index) => {
+    const growth = (key: 'ends' | 'sizes'): (number | undefined)[] =>
+      (last[key][index] ?? []).map((now, partition) => {
+        const before = first[key][index]?.[partition]
+        return now === undefined || before === undefined ? undefined : Math.max(0, now - before) / seconds
+      })
+    const transactional = producers[index] ?? []
+    return {
+      name,
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
+      bytes: total(last.sizes[index] ?? []),
+      recordsPerSecond: total(growth('ends')),
+      bytesPerSecond: total(growth('sizes')),
+      busyPartitions: growth('ends').filter(Boolean).length,
+      startOffsets: allKnown(starts[index] ?? []),
+      endOffsets: allKnown(last.ends[index] ?? []),
+      isTransactional: transactional.includes(true) || (allKnown(transactional) && false),
+      ...(configs.get(name) ?? { isCompacted: undefined, isTiered: false, overrides: [] }),
+    }
+  })
+}
+
+async function replicaSizes(cluster: HostCluster): Promise<(place: Place) => number | undefined> {
+  const sizes = new Map<string, number>()
+  await mapAll(cluster.brokerIds, async broker => {
+    const response = await orUnknown(cluster.send(broker, DescribeLogDirsApi, { topics: null }))
+    for (const { name, partitions } of response?.results.flatMap(directory => directory.topics) ?? [])
+      for (const { partitionIndex, partitionSize, isFutureKey } of partitions)
+        if (!isFutureKey) sizes.set(`${broker}/${name}/${partitionIndex}`, Number(partitionSize))
+  })
+  return ({ leader, topic, partition }) => sizes.get(`${leader}/${topic}/${partition}`)
+}
+
+async function readConfigs({ pool }: KafkaClient, topics: readonly DescribedTopic[]): Promise<Map<string, Configs>> {
+  const found = new Map<string, Configs>()
+  const requests = Map.groupBy(topics, (_, index) => Math.floor(index / CONFIGS_PER_REQUEST)).values()
+  await mapBounded([...requests], 2, async some => {
+    const names = some.map(({ name }) => name)
+    for (const [name, { errorCode, configs }] of (await orUnknown(
+      pool.sendToAny(to => describeConfigs(to, names, {})),
+    )) ?? []) {
+      const value = (key: string): string | undefined => configs.find(config => config.name === key)?.value ?? undefined
+      if (errorCode === ErrorCode.NONE)
+        found.set(name, {
+          isCompacted: value('cleanup.policy')?.includes('compact'),
+          isTiered: value('remote.storage.enable') === 'true',
+          overrides: configs.flatMap(config => (config.configSource === ConfigSource.DYNAMIC_TOPIC ? config.name : [])),
+        })
+    }
+  })
+  return found
+}

@@ -1,0 +1,233 @@
+/**
+ * `lockstep plan` between two Kafka clusters with TLS, SCRAM and an authorizer, and the runbooks that it writes, run as
+ * written. The source allows access without an ACL, and the destination denies it.
+ */
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { parse } from 'yaml'
+import { renderChart } from '../../../scripts/chart/helm.ts'
+import { javaProperties } from '../../support/clients/client-security.ts'
+import { blocksOf } from '../../support/documents/command-blocks.ts'
+import { DocumentShell } from '../../support/documents/document-shell.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePorts } from '../../support/free-port.ts'
+import { JavaDriver } from '../../support/java/driver.ts'
+import { quickJvm } from '../../support/kafka/class-archive.ts'
+import { KafkaCluster } from '../../support/kafka/cluster.ts'
+import { kafkaJars } from '../../support/kafka/jars.ts'
+import { Opened } from '../../support/opened.ts'
+import { writeProperties } from '../../support/properties-file.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import { TopicSide } from '../../support/scenarios/topic-side.ts'
+import { Credentials } from '../../support/security/credentials.ts'
+import { allow, SCRAM_USERS, scramAuth, securedProperties } from '../../support/security/secured-cluster.ts'
+
+const skip = skipWithout('java', 'helm')
+const version = '4.3.1'
+const SHOP = Array.from({ length: 20 }, (_, index) => `shop.topic-${index}`)
+const APP = ['app.orders', 'app.count-store-changelog', 'app.connect-offsets']
+const WAIT = { timeoutMs: 60_000, intervalMs: 1000 }
+
+const opened = new Opened()
+let source: KafkaCluster
+let destination: KafkaCluster
+let there: TopicSide
+let here: TopicSide
+let sideAs: (cluster: KafkaCluster, user: string) => TopicSide
+let shell: DocumentShell
+let folder: string
+
+before(async () => {
+  if (skip !== false) return
+  const credentials = await opened.add(Credentials.make())
+  const properties = securedProperties(credentials, { user: 'broker' })
+  const start = async (more: object) => {
+    const [port = 0] = await freePorts(1)
+    const listeners = { CLIENTS: port }
+    return KafkaCluster.start({ version, listeners, properties: { ...properties, ...more }, format: SCRAM_USERS })
+  }
+  const started = await opened.all([
+    start({ 'allow.everyone.if.no.acl.found': 'true' }),
+    start({}),
+    JavaDriver.start({ version }),
+  ] as const)
+  ;[source, destination] = started
+  sideAs = ({ bootstrap }, user) =>
+    new TopicSide(started[2], { bootstrap, dataDirectory: '', auth: scramAuth(credentials, user) })
+  ;[there, here] = [sideAs(source, 'admin'), sideAs(destination, 'admin')]
+
+  folder = await mkdtemp(join(tmpdir(), 'lockstep-plan-'))
+  await opened.add(Promise.resolve({ close: () => rm(folder, { recursive: true, force: true }) }))
+  const clientOf = (user: string) => {
+    const { 'ssl.truststore.certificates': _, ...others } = javaProperties(scramAuth(credentials, user))
+    return { ...others, 'ssl.truststore.location': credentials.file('ca.pem') }
+  }
+  await writeProperties(join(folder, 'admin.properties'), clientOf('admin'))
+  await writeProperties(join(folder, 'new.properties'), { ...clientOf('lockstep'), acks: 'all' })
+  await writeProperties(join(folder, 'old.properties'), {
+    'security.protocol': 'sasl_ssl',
+    'sasl.mechanisms': 'SCRAM-SHA-256',
+    'sasl.username': 'carol',
+    'sasl.password': 'carol-s3cret',
+    'ssl.ca.location': credentials.file('ca.pem'),
+  })
+  const tool = `java ${quickJvm.join(' ')} -cp '${await kafkaJars(version)}/*' org.apache.kafka.tools.AclCommand`
+  await writeFile(join(folder, 'kafka-acls'), `#!/bin/sh\nexec ${tool} "$@" 2> /dev/null\n`, { mode: 0o755 })
+  shell = await opened.add(DocumentShell.open(folder, {}))
+
+  const topics = [...SHOP, ...APP].map(name => ({
+    name,
+    partitions: 2,
+    replicationFactor: 1,
+    configs: name.startsWith('app.co') ? { 'cleanup.policy': 'compact' } : { 'segment.ms': '86400000' },
+  }))
+  await eventually(() => there.call('create-topics', { topics }))
+  for (const topic of [SHOP[0], SHOP[19], ...APP])
+    await there.produce(topic ?? '', { generate: { count: 30, keys: 5 } })
+  await there.produce('app.orders', { records: [{ value: 'aborted' }], transaction: { id: 'writer', end: 'abort' } })
+  await there.deleteRecords('shop.topic-0', { 0: 10 })
+  await there.call('admin-groups', { op: 'alter-offsets', group: 'billing', offsets: { 'shop.topic-0-0': 12 } })
+  const acls = [...allow('alice', ['TOPIC', 'shop.topic-19'], 'READ'), ...allow('alice', ['GROUP', 'billing'], 'READ')]
+  await there.call('admin-security', { op: 'create-acls', acls })
+})
+after(() => opened.close())
+
+async function run(text: string): Promise<string> {
+  const { failed, output } = await shell.run({ file: '', line: 0, language: 'sh', flags: [], text })
+  strictEqual(failed, '', `${text}\n${output}`)
+  return output
+}
+
+const planCommand = (options: string): string =>
+  `lockstep plan --source-bootstrap-server ${source.bootstrap} --source-command-config old.properties --sample 200ms ${options}`
+
+const toDestination = (file: string): string =>
+  `--destination-bootstrap-server ${destination.bootstrap} --destination-command-config ${file}`
+
+/** A node's listeners take the ports after its REST port. */
+async function nodeOption(): Promise<string> {
+  const ports = await freePorts(6)
+  return `--node 127.0.0.1:${ports.find((port, index) => ports[index + 2] === port + 2)}`
+}
+
+const wordsIn = (text: string): number => text.split(/\s+/).length
+
+/** Runs the blocks in order. `before` can act ahead of a command. */
+async function follow(directory: string, report: string, before: (command: string) => Promise<unknown>): Promise<void> {
+  const file = join(folder, directory, 'RUNBOOK.md')
+  const commands = blocksOf(file).map(({ text }) => text)
+  const words = wordsIn(`${await readFile('README.md', 'utf8')} ${report} ${await readFile(file, 'utf8')}`)
+  ok(1 + commands.length <= 8 && words <= 3000, `${1 + commands.length} commands and ${words} words`)
+  for (const written of commands) {
+    const command = written
+      .replace(/(SOURCE|DESTINATION)_ADMIN_FILE/g, 'admin.properties')
+      .replace('BROKER_PROPERTIES', join(destination.node(1).dataDirectory, '../server.properties'))
+    await before(command)
+    if (/^lockstep server \S+ \S+$/.test(command)) {
+      await run(`${command} > node.log 2>&1 &`)
+      await eventually(async () => match(await readFile(join(folder, 'node.log'), 'utf8'), /the node is ready/), WAIT)
+    } else if (command.startsWith('lockstep cutover')) await eventually(() => run(command), WAIT)
+    else {
+      if (command.startsWith('lockstep uninstall')) await stopNode()
+      await run(command)
+    }
+  }
+}
+
+const stopNode = (): Promise<string> => run('kill $! && wait $!')
+
+async function assertFiles(directory: string): Promise<void> {
+  const read = (name: string) => readFile(join(folder, directory, name), 'utf8')
+  for (const name of await readdir(join(folder, directory))) doesNotMatch(await read(name), /s3cret/, name)
+  const values = parse(await read('values.yaml'))
+  match(JSON.stringify(renderChart({ values })), /\$\{file:\/etc\/lockstep-links\/\d-old\.properties:sasl\.password\}/)
+  doesNotMatch(JSON.stringify(values), new RegExp(tmpdir()))
+}
+
+const stateOf = (side: TopicSide) => side.call('admin-security', { op: 'acls', filter: [] })
+
+test('the report has what is there, and calls unknown what the principal cannot read', { skip }, async () => {
+  const acls = await Promise.all([there, here].map(stateOf))
+  const plan = JSON.parse(
+    await run(`${planCommand(toDestination('admin.properties'))} --directory all -o json 2> /dev/null`),
+  )
+  const topic = (name: string) => plan.topics.find((each: { name: string }) => each.name === name)
+  deepStrictEqual(
+    APP.map(name => [topic(name).compacted, topic(name).transactional, topic(name).application]),
+    [
+      [false, true, null],
+      [true, false, 'streams'],
+      [true, false, 'connect'],
+    ],
+  )
+  deepStrictEqual([topic('shop.topic-19'), topic('shop.topic-1').bytes], [undefined, 0])
+  ok(topic('shop.topic-0').bytes > 300)
+  deepStrictEqual([plan.mode, plan.nodes.count, plan.source.acls], ['joined', 2, 2])
+  match(JSON.stringify(plan.findings), /plan again for a complete inventory.*not synced: segment\.ms/)
+  deepStrictEqual(
+    plan.missing_permissions.map(({ command }: { command: string }) => command.replace(/.* User:carol /, '')),
+    ['--operation Read --operation DescribeConfigs --topic shop.topic-19', '--operation Describe --group billing'],
+  )
+  deepStrictEqual(await Promise.all([there, here].map(stateOf)), acls)
+  match(await run(`${planCommand('--mode standalone')} --directory all || echo "exit $?"`), /earlier plan.*exit 2/s)
+})
+
+test('20 topics migrate in client mode with 8 commands, and no other client is locked out', { skip }, async () => {
+  const options = `--topics 'shop.*' --source-allows-everyone true --directory migration ${await nodeOption()}`
+  const report = await run(planCommand(`${toDestination('new.properties')} ${options}`))
+  match(report, /Topics +at least 19,.*Mode +client/s)
+  await assertFiles('migration')
+  await follow('migration', report, async () => {})
+  for (const topic of ['shop.topic-0', 'shop.topic-19'])
+    deepStrictEqual(await here.consume(topic), await there.consume(topic))
+  for (const topic of SHOP) await here.produce(topic, { records: [{ value: 'new' }] })
+  const offsets = await here.call<Record<string, number[]>>('admin-groups', { op: 'offsets', group: 'billing' })
+  strictEqual(offsets['shop.topic-0-0']?.[0], 12)
+  for (const [user, topic] of [
+    ['bob', 'shop.topic-0'],
+    ['alice', 'shop.topic-19'],
+  ] as const)
+    deepStrictEqual(await sideAs(source, user).consume(topic), await there.consume(topic))
+  const again = `${planCommand(`${toDestination('new.properties')} ${options} --force`)} || echo "exit $?"`
+  match(await run(again), /^(?!.*Missing permissions).*FAILED +The destination already has shop\.topic-0,.*exit 3/s)
+})
+
+test('the runbook for a standalone node fails over', { skip }, async () => {
+  const options = `--for disaster-recovery --mode standalone --topics app.orders --directory edge ${await nodeOption()}`
+  const report = await run(planCommand(options))
+  await assertFiles('edge')
+  await follow('edge', report, awaitCopy('edge', 1))
+  match(await run('lockstep mirror list --context edge/context.json'), /app\.orders +STOPPED/)
+  await stopNode()
+})
+
+/** An operator reads the dry run before the source is lost. */
+const awaitCopy = (directory: string, topics: number) => async (command: string) => {
+  if (!command.includes('--dry-run')) return
+  await eventually(async () => {
+    const mirrors = JSON.parse(await run(`lockstep mirror list --context ${directory}/context.json -o json`))
+    deepStrictEqual(
+      mirrors.map(({ health }: { health: string }) => health),
+      Array(topics).fill('HEALTHY'),
+    )
+  }, WAIT)
+}
+
+test('a lost source fails over in joined mode with 8 commands', { skip }, async () => {
+  const options = `--for disaster-recovery --topics 'app.*' --directory standby ${await nodeOption()}`
+  const report = await run(planCommand(`${toDestination('admin.properties')} ${options}`))
+  await assertFiles('standby')
+  match(await readFile(join(folder, 'standby/links.yaml'), 'utf8'), /mirror\.progress\.topics: app\.connect-offsets/)
+  const expected = await Promise.all(APP.map(topic => there.consume(topic)))
+  await follow('standby', report, async command => {
+    await awaitCopy('standby', APP.length)(command)
+    if (command.includes('--wait')) await source.node(1).kill()
+  })
+  for (const [index, topic] of APP.entries()) {
+    deepStrictEqual((await here.consume(topic))[0]?.records, expected[index]?.[0]?.records)
+    await here.produce(topic, { records: [{ key: 'k', value: 'new' }] })
+  }
+})
