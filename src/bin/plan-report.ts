@@ -8,7 +8,7 @@ import { byteText, counted, grouped, orUnknown } from '../cli/words.ts'
 import { durationText } from '../core/duration-text.ts'
 import { listed } from '../core/listed.ts'
 import { grantCommands, grantOptions, type Side } from '../plan/files/grant-script.ts'
-import type { Plan } from '../plan/make-plan.ts'
+import type { Plan } from '../plan/plan.ts'
 import type { ClusterScan } from '../plan/scan/cluster-scan.ts'
 import { type TopicInventory, total } from '../plan/scan/topic-inventory.ts'
 

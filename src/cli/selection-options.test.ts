@@ -1,3 +1,4 @@
+/** The selection flags of `link create` and `link update`. */
 import { deepStrictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSelected, parseNameFilters } from '../link/config/name-filters.ts'

@@ -1,3 +1,4 @@
+/** Durations as people read them. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { durationText } from './duration-text.ts'

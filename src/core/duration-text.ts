@@ -1,3 +1,5 @@
+/** The one format of durations in messages, the CLI and the web UI. */
+
 const UNITS = [
   ['d', 86_400],
   ['h', 3600],

@@ -1,36 +1,16 @@
 /** Reads both clusters and decides on a plan. It changes neither of them. */
 import { hostname } from 'node:os'
 import { messageOf } from '../core/errors.ts'
-import type { Finding } from '../core/findings.ts'
 import { AclResource } from '../metadata/authorizer.ts'
-import { type Applications, applicationsOf } from './applications.ts'
+import { applicationsOf } from './applications.ts'
 import { chooseMode, type ModeChoice } from './choose-mode.ts'
-import { type Estimates, estimate, fillOf } from './estimates.ts'
+import { estimate, fillOf } from './estimates.ts'
+import type { Plan } from './plan.ts'
 import { planFindings } from './plan-findings.ts'
-import type { NodeAddress, PlanRequest } from './plan-request.ts'
+import type { PlanRequest } from './plan-request.ts'
 import { type ClusterScan, scanCluster } from './scan/cluster-scan.ts'
-import { deniesAnyTopic, destinationGrants, type Grant, sourceGrants } from './scan/missing-grants.ts'
+import { deniesAnyTopic, destinationGrants, sourceGrants } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
-
-export interface Plan {
-  readonly request: PlanRequest
-  readonly source: SourceScan
-  readonly destination: ClusterScan | undefined
-  readonly applications: Applications
-  readonly choice: ModeChoice
-  readonly estimates: Estimates
-  /** The nodes that get a properties file. */
-  readonly nodes: readonly NodeAddress[]
-  readonly grants: { readonly source: readonly Grant[]; readonly destination: readonly Grant[] }
-  readonly syncsAcls: boolean
-  /** The cutover can block the source's producers with an ACL. */
-  readonly blocksWrites: boolean
-  /** Undefined if it is unknown. */
-  readonly sourceAllowsEveryone: boolean | undefined
-  /** Undefined if the destination's default suffices. */
-  readonly replicationFactor: number | undefined
-  readonly findings: readonly Finding[]
-}
 
 const REST_PORT = 8090
 

@@ -4,7 +4,7 @@ import { type Finding, type FindingStatus, finding, worstFirst } from '../core/f
 import { listed } from '../core/listed.ts'
 import { copiedTopicConfigs } from '../link/config/topic-rules.ts'
 import { AclResource } from '../metadata/authorizer.ts'
-import type { Plan } from './make-plan.ts'
+import type { Plan } from './plan.ts'
 import { mayHaveGaps } from './scan/source-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
 

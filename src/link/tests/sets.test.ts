@@ -109,7 +109,7 @@ test('an error of the final sync blocks the topic that it names, or all topics i
       {
         finalSyncs: async records =>
           records.some(({ mirrorTopic }) => mirrorTopic === 'b')
-            ? [{ code: 'INTERNAL_ERROR', message: 'b: refused', topic }]
+            ? [{ code: 'INTERNAL_ERROR', message: 'b: refused', ...(topic && { topic }) }]
             : [],
         link: { groupStates: { all: () => [] } },
       },

@@ -1,6 +1,6 @@
 /** The `kafka-acls` commands that add the missing permissions. */
 import { operationWord, shellWord } from '../../core/shell-words.ts'
-import type { Plan } from '../make-plan.ts'
+import type { Plan } from '../plan.ts'
 import type { Grant } from '../scan/missing-grants.ts'
 
 export type Side = 'source' | 'destination'

@@ -2,7 +2,7 @@
 import { basename, join } from 'node:path'
 import { shellWord } from '../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
-import type { Plan } from '../make-plan.ts'
+import type { Plan } from '../plan.ts'
 import type { ClusterScan } from '../scan/cluster-scan.ts'
 import { linkEntry } from './link-entry.ts'
 import {

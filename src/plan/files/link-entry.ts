@@ -1,6 +1,6 @@
 /** The link of a plan, as an entry of a links file. */
 import { ALL_ACLS } from '../../core/filter-edits.ts'
-import type { Plan } from '../make-plan.ts'
+import type { Plan } from '../plan.ts'
 
 export function linkEntry(plan: Plan, security: ReadonlyMap<string, string>): object {
   const { request, source, applications, replicationFactor } = plan

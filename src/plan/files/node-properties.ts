@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { itemsOf } from '../../core/properties.ts'
 import { dependenciesOf } from '../client-references.ts'
-import type { Plan } from '../make-plan.ts'
+import type { Plan } from '../plan.ts'
 import type { NodeAddress } from '../plan-request.ts'
 import type { ClusterScan } from '../scan/cluster-scan.ts'
 

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import type { Plan } from '../make-plan.ts'
+import type { Plan } from '../plan.ts'
 import { grantScript, sidesToGrant } from './grant-script.ts'
 import { helmValues } from './helm-values.ts'
 import { linkEntry } from './link-entry.ts'

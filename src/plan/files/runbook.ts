@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { listed } from '../../core/listed.ts'
 import { shellWord } from '../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
-import type { Plan } from '../make-plan.ts'
+import type { Plan } from '../plan.ts'
 import { adminFileOf, sidesToGrant } from './grant-script.ts'
 import {
   BROKER_FILE,

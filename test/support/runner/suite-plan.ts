@@ -143,6 +143,8 @@ const FULL_COPY = { LOCKSTEP_LOCAL_BYTES: 'all' }
 const TAILS = { LOCKSTEP_LOCAL_BYTES: '2048' }
 /** Under continuous load, a smaller limit would allow one batch in flight for all partitions together. */
 const BUSY_TAILS = { LOCKSTEP_LOCAL_BYTES: '32768' }
+/** The limit must hold the largest batches of all partitions, or these take turns. */
+const LARGE_BATCH_TAILS = { LOCKSTEP_LOCAL_BYTES: '1048576' }
 
 /** `SUITE+VARIANT` runs a suite again with these environment variables. */
 export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -163,7 +165,7 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   'failover/promote+kafka-3': FROM_KAFKA_3,
   'joined/forwarding+kafka-3': INTO_KAFKA_3,
-  'joined/forwarding+tails': BUSY_TAILS,
+  'joined/forwarding+tails': LARGE_BATCH_TAILS,
   'joined/joined-chaos+full-copy': FULL_COPY,
   'joined/joined-differential+full-copy': FULL_COPY,
   'joined/joined-placement+kafka-3': { LOCKSTEP_CLUSTER_VERSION: '3.9.2' },

@@ -3,8 +3,8 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
+import { inWaves } from '../../tasks/group-waves.ts'
 import { groupKinds, kindOf } from '../../tasks/groups/group-kinds.ts'
-import { inWaves } from '../../tasks/groups/group-waves.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'
 
 const TIMEOUT_MS = 800

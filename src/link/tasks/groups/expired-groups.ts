@@ -2,8 +2,8 @@
 import { abortable } from '../../../core/abort.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey } from '../../state/records/state-key.ts'
+import { inWaves } from '../group-waves.ts'
 import { groupKinds } from './group-kinds.ts'
-import { inWaves } from './group-waves.ts'
 import { placeText } from './plan-group.ts'
 import type { WriteGroupParts } from './write-group.ts'
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { commitAtSource, here, mirroring, round } from '../../fakes/groups-fixture.ts'
-import { inWaves } from './group-waves.ts'
+import { inWaves } from '../group-waves.ts'
 
 test('a round writes 400 groups in one append and their recovery point in another, and nothing while idle', async () => {
   const fixture = await mirroring()

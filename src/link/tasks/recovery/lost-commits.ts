@@ -7,18 +7,18 @@ import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { withCommitsCapped } from '../../state/earlier-commits.ts'
+import type { KeyedQueues } from '../../state/keyed-queues.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import type { GroupSyncStates } from '../groups/group-sync-states.ts'
-import { inWaves } from '../groups/group-waves.ts'
+import { inWaves } from '../group-waves.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'linkChanges'>
 
 interface Link {
   readonly linkId: Uuid
   readonly source: SourceCluster
-  readonly groupStates: Pick<GroupSyncStates, 'turns'>
+  readonly groupStates: { readonly turns: KeyedQueues }
 }
 
 /** Index = partition. */

@@ -12,10 +12,10 @@ import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs
 import type { SourceCluster } from '../../ports/index.ts'
 import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import { withDeadline } from '../../state/deadline.ts'
+import type { KeyedQueues } from '../../state/keyed-queues.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import type { GroupSyncStates } from '../groups/group-sync-states.ts'
 import { type SyncTask, taskErrorOf } from '../sync-task.ts'
 import { LostCommits } from './lost-commits.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
@@ -28,7 +28,7 @@ interface RecoveringLink {
   readonly source: SourceCluster
   readonly configs: LinkConfigs
   readonly health: LinkHealth
-  readonly groupStates: Pick<GroupSyncStates, 'turns'>
+  readonly groupStates: { readonly turns: KeyedQueues }
   readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
   task(name: 'AutoCreateMirror'): SyncTask | undefined
 }

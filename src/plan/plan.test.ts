@@ -1,0 +1,127 @@
+/** The decisions of a plan that need no cluster. The suite `distribution/plan` runs the rest on Kafka. */
+import { deepStrictEqual, match, strictEqual, throws } from 'node:assert/strict'
+import { test } from 'node:test'
+import { applicationsOf } from './applications.ts'
+import { chooseMode } from './choose-mode.ts'
+import { dependenciesOf, referencedSecurity } from './client-references.ts'
+import { estimate } from './estimates.ts'
+import { grantOptions } from './files/grant-script.ts'
+import { propertiesText } from './files/node-properties.ts'
+import type { ClusterScan } from './scan/cluster-scan.ts'
+import type { TopicInventory } from './scan/topic-inventory.ts'
+
+const topic = (more: Partial<TopicInventory> = {}): TopicInventory => ({
+  name: 'orders',
+  partitions: 1,
+  replicationFactor: 3,
+  bytes: 1e9,
+  recordsPerSecond: 0,
+  bytesPerSecond: 0,
+  busyPartitions: 0,
+  startOffsets: [0],
+  endOffsets: [10],
+  isCompacted: false,
+  isTiered: false,
+  isTransactional: false,
+  overrides: [],
+  ...more,
+})
+
+function cluster(configs: Record<string, string> = {}, more: Partial<ClusterScan> = {}): ClusterScan {
+  const brokerConfig = new Map(Object.entries(configs).map(([name, value]) => [name, { value, isSet: true }]))
+  return { brokerConfig, metadataVersion: 25, manager: undefined, ...more } as ClusterScan
+}
+
+const MIGRATION = { purpose: 'migration', mode: undefined } as const
+const RECOVERY = { purpose: 'disaster-recovery', mode: undefined } as const
+const facts = (destination: ClusterScan, selected = [topic()], fillMs = 0) => ({
+  source: { selected },
+  destination,
+  fillMs,
+})
+
+test('a migration joins the destination only if client mode would add markers or take long', () => {
+  const modes = [
+    facts(cluster()),
+    facts(cluster(), [topic({ isCompacted: true })]),
+    facts(cluster(), [topic({ isTransactional: true })]),
+    facts(cluster(), [topic()], 601_000),
+  ].map(each => chooseMode(MIGRATION, each).mode)
+  deepStrictEqual(modes, ['client', 'joined', 'joined', 'joined'])
+  strictEqual(chooseMode(RECOVERY, facts(cluster())).mode, 'joined')
+})
+
+test('a destination that no node can join gets client mode, with the reason', () => {
+  const kerberos = {
+    'inter.broker.listener.name': 'INTERNAL',
+    'listener.security.protocol.map': 'INTERNAL:SASL_SSL',
+    'sasl.mechanism.inter.broker.protocol': 'GSSAPI',
+  }
+  for (const [destination, reason] of [
+    [cluster({}, { manager: 'Amazon MSK' }), /Amazon MSK manages its brokers/],
+    [cluster({}, { metadataVersion: undefined }), /not a KRaft cluster/],
+    [cluster({}, { brokerConfig: undefined }), /unknown without DESCRIBE_CONFIGS/],
+    [cluster(kerberos), /authenticate with GSSAPI/],
+    [cluster({ 'authorizer.class.name': 'com.example.Ranger' }), /class in authorizer\.class\.name/],
+  ] as const) {
+    const choice = chooseMode(RECOVERY, facts(destination))
+    strictEqual(choice.mode, 'client')
+    match(choice.reason, reason)
+    throws(() => chooseMode({ ...RECOVERY, mode: 'joined' }, facts(destination)), /Use --mode client/)
+  }
+})
+
+test('an estimate subtracts the write rate, and is unknown if a size is', () => {
+  const fill = { startOffsets: 0, gapOffsets: 0, startMs: 0, ms: 0, bytes: 0 }
+  const copyMs = (...selected: TopicInventory[]) =>
+    estimate({ selected, line: undefined }, { mode: 'joined', fill, lineBytesPerSecond: 100e6 }).copyMs
+  deepStrictEqual(
+    [
+      copyMs(topic({ bytesPerSecond: 50e6 })),
+      copyMs(topic({ bytesPerSecond: 100e6 })),
+      copyMs(topic(), topic({ bytes: undefined })),
+      copyMs(topic({ isTiered: true })),
+    ],
+    [20_000, Infinity, undefined, undefined],
+  )
+})
+
+test("a client file's secrets become references to it", () => {
+  const given = new Map([
+    ['security.protocol', 'SASL_SSL'],
+    ['sasl.mechanism', 'PLAIN'],
+    ['sasl.jaas.config', 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";'],
+    ['ssl.truststore.location', '/etc/ca.jks'],
+    ['ssl.truststore.password', 'changeit'],
+    ['acks', 'all'],
+  ])
+  const security = referencedSecurity('/etc/old.properties', given, given)
+  const reference = (name: string) => `\${file:/etc/old.properties:${name}}`
+  deepStrictEqual(Object.fromEntries(security), {
+    'security.protocol': 'SASL_SSL',
+    'sasl.mechanism': 'PLAIN',
+    'sasl.jaas.config': reference('sasl.jaas.config'),
+    'ssl.truststore.location': '/etc/ca.jks',
+    'ssl.truststore.password': reference('ssl.truststore.password'),
+  })
+  deepStrictEqual(dependenciesOf(security), { files: ['/etc/old.properties', '/etc/ca.jks'], variables: [] })
+})
+
+test("a cluster's names stay text in a script and in a properties file", () => {
+  const grant = (name: string) => ({ resource: 'GROUP', name, patternType: 'LITERAL', operations: ['READ'] }) as const
+  deepStrictEqual(grantOptions([grant('$(reboot) x'), grant('--cluster')]), [
+    "--operation Read --group '$(reboot) x' --group=--cluster",
+  ])
+  strictEqual(propertiesText(new Map([['broker.rack', 'a\nsuper.users=x']])), 'broker.rack=a\\nsuper.users=x\n')
+})
+
+test('the topics of applications are recognized by their names', () => {
+  const names = ['app-store-changelog', 'connect-offsets', 'connection-status', 'mm2-offsets.east.internal', 'orders']
+  const selected = names.map(name => topic({ name, isCompacted: name.startsWith('conn') }))
+  deepStrictEqual(applicationsOf({ selected, groups: [] }), {
+    streams: ['app-store-changelog'],
+    connect: ['connect-offsets'],
+    connectOffsets: ['connect-offsets'],
+    mirrorMaker: ['mm2-offsets.east.internal'],
+  })
+})

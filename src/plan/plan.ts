@@ -1,0 +1,29 @@
+/** What `lockstep plan` has found and decided. */
+import type { Finding } from '../core/findings.ts'
+import type { Applications } from './applications.ts'
+import type { ModeChoice } from './choose-mode.ts'
+import type { Estimates } from './estimates.ts'
+import type { NodeAddress, PlanRequest } from './plan-request.ts'
+import type { ClusterScan } from './scan/cluster-scan.ts'
+import type { Grant } from './scan/missing-grants.ts'
+import type { SourceScan } from './scan/source-scan.ts'
+
+export interface Plan {
+  readonly request: PlanRequest
+  readonly source: SourceScan
+  readonly destination: ClusterScan | undefined
+  readonly applications: Applications
+  readonly choice: ModeChoice
+  readonly estimates: Estimates
+  /** The nodes that get a properties file. */
+  readonly nodes: readonly NodeAddress[]
+  readonly grants: { readonly source: readonly Grant[]; readonly destination: readonly Grant[] }
+  readonly syncsAcls: boolean
+  /** The cutover can block the source's producers with an ACL. */
+  readonly blocksWrites: boolean
+  /** Undefined if it is unknown. */
+  readonly sourceAllowsEveryone: boolean | undefined
+  /** Undefined if the destination's default suffices. */
+  readonly replicationFactor: number | undefined
+  readonly findings: readonly Finding[]
+}
