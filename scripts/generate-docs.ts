@@ -6,9 +6,12 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { alertsPage } from './docs/alerts.ts'
+import { checksPage } from './docs/checks.ts'
 import { commandsPage } from './docs/commands.ts'
 import { dashboard } from './docs/dashboard.ts'
 import { errorsPage } from './docs/errors.ts'
+import { healthPage } from './docs/health.ts'
 import { kafkaApisPage } from './docs/kafka-apis.ts'
 import { linkPropertiesPage } from './docs/link-properties.ts'
 import { pageText } from './docs/markdown.ts'
@@ -31,6 +34,9 @@ const pages = new Map(
     kafkaApisPage(),
     commandsPage(),
     troubleshootingPage(),
+    alertsPage(),
+    healthPage(),
+    checksPage(),
     await restAccessPage(),
   ].map(page => [page.name, pageText(page)]),
 )

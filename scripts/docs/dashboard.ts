@@ -78,7 +78,7 @@ export function dashboard() {
   return {
     uid: 'lockstep',
     title: 'Lockstep',
-    description: 'Lockstep links, mirrors and nodes. Alert runbooks: docs/alerts.md.',
+    description: 'Lockstep links, mirrors and nodes. Alert runbooks: docs/generated/alerts.md.',
     tags: ['kafka', 'lockstep'],
     schemaVersion: 39,
     editable: true,

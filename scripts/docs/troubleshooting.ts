@@ -40,7 +40,7 @@ export function troubleshootingPage(): Page {
       'Errors are listed by HTTP status and `error_code`. The CLI prints the message, ' +
         'and with `-o json` also the code. Braces mark placeholders. See also [link ' +
         'errors](../links-and-mirrors.md#link-states-and-errors), [failed mirrors](#failed-mirrors), ' +
-        '[alerts](../alerts.md) and the [Kafka error codes](errors.md).',
+        '[alerts](alerts.md) and the [Kafka error codes](errors.md).',
       ...byCode.flatMap(([title, rows]) => [
         `## ${title}`,
         [...new Set(rows.map(([, row]) => adviceOf(row)))].join(' '),

@@ -1,15 +1,15 @@
 /**
- * Alerts and dashboard use only metrics and labels that exist; each alert has a case that tries it and a page of the
- * runbook.
+ * Alerts and dashboard use only metrics and labels that exist; each alert has a case that tries it and a
+ * remedy.
  */
 import { deepStrictEqual, match, ok } from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { alertRules } from '../../scripts/docs/alerts.ts'
 import { dashboard } from '../../scripts/docs/dashboard.ts'
 import { dashboardSections } from '../../scripts/docs/dashboard-panels.ts'
 import { metricFamilies } from '../../scripts/docs/metrics.ts'
 import { alertCases } from '../support/alerts/alert-cases.ts'
-import { alertRules, groupedBy, metricsIn } from '../support/alerts/alert-rules.ts'
+import { groupedBy, metricsIn } from '../support/alerts/alert-rules.ts'
 
 /** What Prometheus and deploy/prometheus/scrape.yaml add to every series. */
 const ADDED_LABELS = ['cluster', 'job', 'instance']
@@ -61,15 +61,11 @@ test('every alert has cases that try it, and every case is of an alert', () => {
   deepStrictEqual([...tried].sort(), rules.map(({ alert }) => alert).sort())
 })
 
-test('every alert has a page of the runbook that says what to look at and what to do, and no page is of none', () => {
-  const pages = readFileSync('docs/alerts.md', 'utf8').split(/^### /m).slice(1)
-  const byName = new Map(pages.map(page => [/^`?(Lockstep\w+)/.exec(page)?.[1] ?? page, page]))
-  deepStrictEqual([...byName.keys()].sort(), rules.map(({ alert }) => alert).sort())
+test('every alert says what to look at and what to do', () => {
   for (const { alert, annotations, labels } of rules) {
-    const page = byName.get(alert) ?? ''
-    match(page, /^\*\*Look at\*\* .{20}/m, alert)
-    match(page, /^\*\*Do\*\* .{20}/m, alert)
-    ok(annotations.runbook === `docs/alerts.md#${alert.toLowerCase()}` && existsSync('docs/alerts.md'), alert)
+    match(annotations.check, /^Look at .{20}/, alert)
+    match(annotations.remedy, /.{20}/, alert)
+    deepStrictEqual(annotations.runbook, `docs/generated/alerts.md#${alert.toLowerCase()}`)
     ok(['critical', 'warning', 'info'].includes(labels.severity), alert)
   }
 })

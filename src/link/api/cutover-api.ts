@@ -80,6 +80,20 @@ export interface CutoverRequest extends CutoverSettings {
 
 export type Finding = AnyFinding<'INFO' | 'WARNING' | 'FAILED'>
 
+export type ReadinessCheckName =
+  | 'mirrors'
+  | 'topics'
+  | 'lag'
+  | 'producers'
+  | 'forwarding'
+  | 'groups'
+  | 'transactions'
+  | 'configs'
+  | 'acls'
+  | 'users'
+  | 'schemas'
+  | 'write-block'
+
 export interface Readiness {
   readonly ready: boolean
   readonly checkedTimeMs: number

@@ -30,14 +30,14 @@ const MIGRATION = 'docs/migration.md'
 const RECOVERY = 'docs/disaster-recovery.md'
 const steps = {
   ...stepsOf(MIGRATION, '1. Prepare', 'createUser'),
-  ...stepsOf(MIGRATION, 'An open source', 'grantListed'),
-  ...stepsOf(MIGRATION, 'A closed source', 'grantAll'),
+  ...stepsOf(MIGRATION, 'If the source allows access without an ACL', 'grantListed'),
+  ...stepsOf(MIGRATION, 'If the source denies it', 'grantAll'),
   ...stepsOf(MIGRATION, '2. Create the link', 'createLink'),
   ...stepsOf(MIGRATION, '4. Cut over', 'checkBlock', 'grantAlter', 'cutover', 'status'),
   ...stepsOf(MIGRATION, 'Promoting manually', 'promote'),
   ...stepsOf(MIGRATION, '5. Finish', 'denyWrites', 'review', 'deleteLink'),
   ...stepsOf(MIGRATION, 'Rolling back', 'unblock', 'mirrorAgain'),
-  ...stepsOf(MIGRATION, 'Moving clients one at a time', 'forward', 'sync', 'exclude', 'checkMoved', 'cutoverLive'),
+  ...stepsOf(MIGRATION, 'Moving clients one at a time', 'forward', 'moveGroup', 'checkMoved', 'cutoverLive'),
   ...stepsOf(MIGRATION, 'Moving back', 'adopt', 'stopForwarding'),
   ...stepsOf(RECOVERY, '3. Fail over', 'failover'),
 }
@@ -160,9 +160,8 @@ async function moveClients(move: Move): Promise<void> {
   const { app, to } = move
   await run(move, forwardingOf(move.site))
   await app.stopConsumer()
-  match(await run(move, steps.sync), new RegExp(`${app.group} .* SYNCED`))
+  match(await run(move, steps.moveGroup), /Synced \d+ offsets/)
   await awaitSyncedOffsets(move)
-  await run(move, steps.exclude)
   await app.startConsumer(to.secure)
   await app.assertWorks()
   await moveProducer(app, to.secure)

@@ -27,9 +27,9 @@ const MIGRATION = 'docs/migration.md'
 const steps = {
   ...stepsOf(IMPORT, 'Moving from MirrorMaker 2', 'import', 'record', 'deleteTopics', 'apply', 'commit'),
   ...stepsOf(MIGRATION, '1. Prepare', 'createUser'),
-  ...stepsOf(MIGRATION, 'A closed source', 'grantAll'),
+  ...stepsOf(MIGRATION, 'If the source denies it', 'grantAll'),
   ...stepsOf(MIGRATION, '4. Cut over', 'checkBlock', 'grantAlter', 'cutover', 'status'),
-  ...stepsOf(MIGRATION, 'Moving clients one at a time', 'forward', 'sync', 'exclude', 'checkMoved', 'cutoverLive'),
+  ...stepsOf(MIGRATION, 'Moving clients one at a time', 'forward', 'moveGroup', 'checkMoved', 'cutoverLive'),
   ...stepsOf(MIGRATION, '5. Finish', 'denyWrites', 'review', 'deleteLink'),
   ...stepsOf(MIGRATION, 'Removing the last node', 'drain', 'unregister', 'uninstall'),
 }

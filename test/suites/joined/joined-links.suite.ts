@@ -8,6 +8,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { alertRules } from '../../../scripts/docs/alerts.ts'
 import { topicByName } from '../../../src/metadata/metadata-image.ts'
 import {
   alterNodeConfigs,
@@ -15,7 +16,7 @@ import {
   followUpValue,
   nodeConfigs,
 } from '../../../src/metadata/placement/node-configs.ts'
-import { alertRules, metricsIn } from '../../support/alerts/alert-rules.ts'
+import { metricsIn } from '../../support/alerts/alert-rules.ts'
 import { eventually } from '../../support/eventually.ts'
 import { JoinedClient } from '../../support/joined-client.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'

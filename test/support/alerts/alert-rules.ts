@@ -1,23 +1,4 @@
-/**
- * The Prometheus rules of deploy/ as data, and which names and labels an expression uses; asked by the check of alerts
- * and by the suite.
- */
-import { readFileSync } from 'node:fs'
-import { parse } from 'yaml'
-
-export const rulesFile = 'deploy/prometheus/lockstep-rules.yaml'
-
-export interface AlertRule {
-  readonly alert: string
-  readonly expr: string
-  readonly labels: { readonly severity: string }
-  readonly annotations: { readonly summary: string; readonly description: string; readonly runbook: string }
-}
-
-export function alertRules(): AlertRule[] {
-  const { groups } = parse(readFileSync(rulesFile, 'utf8')) as { groups: { rules: AlertRule[] }[] }
-  return groups.flatMap(({ rules }) => rules)
-}
+/** Which names and labels a Prometheus expression uses. */
 
 /** A metric of a PromQL expression, with the labels that it is selected by. */
 export interface UsedMetric {

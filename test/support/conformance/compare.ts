@@ -32,8 +32,8 @@ export function compareScenarios(scenarios: readonly Scenario[], { tools = [], p
     deepStrictEqual(names, [...new Set(names)])
   })
 
-  test('every listed difference has its row in docs/compatibility.md', async () => {
-    const text = await readFile(join(repositoryRoot, 'docs/compatibility.md'), 'utf8')
+  test('every listed difference has its row in docs/reference/broker.md', async () => {
+    const text = await readFile(join(repositoryRoot, 'docs/reference/broker.md'), 'utf8')
     const rows = new Set(Object.values(intendedDifferences))
     deepStrictEqual(
       [...rows].filter(row => !text.includes(`\n| ${row} |`)),

@@ -18,7 +18,7 @@ export const documents = (): string[] => [
   'README.md',
   'ARCHITECTURE.md',
   'CONTRIBUTING.md',
-  ...globSync('docs/*.md').sort(),
+  ...globSync(['docs/*.md', 'docs/reference/*.md', 'src/**/README.md']).sort(),
 ]
 
 export function blocksOf(file: string): Block[] {

@@ -7,7 +7,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { finding, worstFirst } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { CutoverRecord, CutoverRequest, Finding, Readiness } from '../../api/cutover-api.ts'
+import type { CutoverRecord, CutoverRequest, Finding, Readiness, ReadinessCheckName } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { tasksWhere } from '../../api/task-rows.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
@@ -62,7 +62,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   // A check sends several requests. If only some brokers respond, one deadline keeps the others from costing a timeout
   // for each. The margin lets the first request fail with an error that names the broker.
   const timeoutMs = Math.max(TIMEOUT_MS_MIN, link.configs.must('default.api.timeout.ms') + MARGIN_MS)
-  const run = async (name: string, onError: Finding['status'], check: () => Promise<Finding[]>) => {
+  const run = async (name: ReadinessCheckName, onError: Finding['status'], check: () => Promise<Finding[]>) => {
     const findings = await withDeadline(link.clock, timeoutMs, () => link.source.whileResponding(check)).catch(
       error => [finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`)],
     )

@@ -10,8 +10,8 @@ import type { GroupOffset } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { withDeadline } from '../../state/deadline.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
+import { inWaves } from '../../tasks/group-waves.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
-import { inWaves } from '../../tasks/groups/group-waves.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock'>
