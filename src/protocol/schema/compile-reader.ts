@@ -1,6 +1,6 @@
 /** Compiles a table into the decoding function of one version; called once per message and version by message(). */
 import { checkedName, defaultText } from './default-value.ts'
-import type { AnyField, ScalarKind, Struct } from './field.ts'
+import type { AnyField, Conversion, ScalarKind, Struct } from './field.ts'
 import {
   countMethod,
   elementOf,
@@ -33,6 +33,7 @@ function scalarBytesMin(kind: ScalarKind, compact: boolean): number {
 
 class ReaderCompiler {
   readonly #shape: MessageShape
+  readonly conversions: Conversion[] = []
   readonly #functions: string[] = []
   readonly #names = new Map<Struct<unknown, unknown>, string>()
 
@@ -54,7 +55,10 @@ class ReaderCompiler {
     const fields = Object.values(struct.fields)
     const lines = fields.map((field, index) => this.#declaration(field, `f${index}`))
     if (this.#shape.flexible) lines.push(this.#taggedFields(fields))
-    const entries = Object.keys(struct.fields).map((fieldName, index) => `${checkedName(fieldName)}: f${index}`)
+    const entries = Object.entries(struct.fields).map(([fieldName, { conversion }], index) => {
+      const value = conversion ? `conversions[${this.conversions.push(conversion) - 1}].decode(f${index})` : `f${index}`
+      return `${checkedName(fieldName)}: ${value}`
+    })
     lines.push(`return { ${entries.join(', ')} }`)
     this.#functions.push(`function ${name}(r) {\n${lines.join('\n')}\n}`)
     return name
@@ -121,6 +125,6 @@ ${encoding.nullable ? `if (n < 0) ${variable} = null\nelse { ${fill} }` : fill} 
 
 /** The generated source is made of the names and numbers of our own tables (checkedName), never of input. */
 export function compileReader(shape: MessageShape): (reader: Reader) => unknown {
-  const make = new Function('EMPTY', new ReaderCompiler(shape).source())
-  return make(EMPTY_BYTES)
+  const compiler = new ReaderCompiler(shape)
+  return new Function('EMPTY', 'conversions', compiler.source())(EMPTY_BYTES, compiler.conversions)
 }

@@ -1,7 +1,7 @@
 /** Compiles a table into the encoding function of one version; called once per message and version by message(). */
 import { EncodeError } from './codec-errors.ts'
 import { checkedName, defaultText, isDefaultText, structTestBody } from './default-value.ts'
-import type { AnyField, ScalarKind, Struct } from './field.ts'
+import type { AnyField, Conversion, ScalarKind, Struct } from './field.ts'
 import {
   countMethod,
   elementOf,
@@ -24,6 +24,7 @@ interface NamedField {
 
 class WriterCompiler {
   readonly #shape: MessageShape
+  readonly conversions: Conversion[] = []
   readonly #functions: string[] = []
   readonly #names = new Map<Struct<unknown, unknown>, string>()
   readonly #tests = new Map<Struct<unknown, unknown>, string>()
@@ -68,7 +69,8 @@ class WriterCompiler {
   }
 
   #fieldLine({ name, path, field }: NamedField, variable: string): string {
-    const load = `let ${variable} = v.${name}`
+    const encode = field.conversion ? `conversions[${this.conversions.push(field.conversion) - 1}].encode` : ''
+    const load = `let ${variable} = ${encode}(v.${name})`
     if (!isPresent(this.#shape, field)) {
       if (field.options.ignorable) return ''
       return `${load}\nif (!${this.#isDefault(field, variable)}) throw notInVersion(${JSON.stringify(path)})`
@@ -133,9 +135,11 @@ const nullCheck = (path: string, variable: string): string =>
 /** The generated source is made of the names and numbers of our own tables (checkedName), never of values. */
 export function compileWriter(shape: MessageShape): (writer: Writer, value: unknown) => void {
   const where = (path: string) => `${shape.name} v${shape.version}: ${path}`
-  const make = new Function('EMPTY', 'notInVersion', 'missing', 'isNull', new WriterCompiler(shape).source())
+  const compiler = new WriterCompiler(shape)
+  const make = new Function('EMPTY', 'conversions', 'notInVersion', 'missing', 'isNull', compiler.source())
   return make(
     EMPTY_BYTES,
+    compiler.conversions,
     (path: string) => new EncodeError('unsupported-version', `${where(path)} does not exist in this version`),
     (path: string) => new EncodeError('invalid-value', `${where(path)} is missing`),
     (path: string) => new EncodeError('invalid-value', `${where(path)} may not be null`),

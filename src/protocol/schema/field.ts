@@ -42,7 +42,14 @@ export interface Field<T, I, Optional extends boolean> {
   readonly struct?: Struct<unknown, unknown>
   /** Type of the array's elements: a struct or a scalar field. */
   readonly element?: Struct<unknown, unknown> | ScalarKind
+  readonly conversion?: Conversion
   readonly [inferred]?: { value: T; input: I; optional: Optional }
+}
+
+/** Translates between a field's value on the wire and in the program. */
+export interface Conversion {
+  decode(wire: unknown): unknown
+  encode(value: unknown): unknown
 }
 
 export type AnyField = Field<unknown, unknown, boolean>
@@ -93,6 +100,13 @@ export const uuid = scalar<Uuid>('uuid')
 export const string = scalar<string>('string')
 export const bytes = scalar<Buffer>('bytes')
 export const records = scalar<Buffer>('records')
+
+/** The same field with another type in the program. Not for a field of a struct that is tagged itself. */
+export const converted = <Wire, WireInput, T, I, Optional extends boolean>(
+  { kind, options, element }: Field<Wire, WireInput, boolean>,
+  decode: (wire: Wire) => T,
+  encode: (value: I) => WireInput,
+): Field<T, I, Optional> => ({ kind, options, ...(element && { element }), conversion: { decode, encode } })
 
 /** Declares a struct; field order is wire order. */
 export const struct = <const F extends Fields>(fields: F): Struct<ValueOf<F>, InputOf<F>> => ({ fields })

@@ -2,12 +2,14 @@
  * Encodes and decodes status records. A value is a version (int16) and a flexible body. Add information as tagged
  * fields or new record kinds, which older readers skip. Raise the version only if older readers must stop reading.
  */
+
 import { keptCopy } from '../../../core/kept-copy.ts'
-import { array, bool, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
+import { array, bool, int32, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { decodeKeyed, type Undecoded, versioned } from '../../state/records/keyed-record.ts'
 import { encodeStateKey, type StateKey } from '../../state/records/state-key.ts'
+import { long, longs, optionalInt32, optionalLong, optionalString } from '../../state/records/stored-fields.ts'
 import {
   clusterStatusKey,
   linkStatusKey,
@@ -46,11 +48,11 @@ const linkTable = message({
   fields: {
     name: string(),
     mode: string(),
-    remoteClusterId: string({ nullable: '0+' }),
-    createdTimeMs: int64(),
-    groupFilters: string({ nullable: '0+', default: null, tag: 0 }),
+    remoteClusterId: optionalString(),
+    createdTimeMs: long(),
+    groupFilters: optionalString({ tag: 0 }),
     isPaused: bool({ tag: 1 }),
-    problem: string({ nullable: '0+', default: null, tag: 2 }),
+    problem: optionalString({ tag: 2 }),
   },
 })
 
@@ -63,7 +65,7 @@ const mirrorTable = message({
     linkName: string(),
     state: string(),
     stateEpoch: int32(),
-    stateTimeMs: int64(),
+    stateTimeMs: long(),
     partitions: int32(),
     chain: array(struct({ clusterId: string(), topic: string(), topicId: uuid() })),
     chainEnd: string(),
@@ -80,10 +82,10 @@ const stopPointTable = message({
     topicId: uuid(),
     sourceClusterId: string(),
     sourceTopicId: uuid(),
-    stopOffset: int64(),
-    lastSourceEpoch: int32(),
-    timeMs: int64(),
-    sourceEpochs: array(struct({ epoch: int32(), firstOffset: int64() })),
+    stopOffset: long(),
+    lastSourceEpoch: optionalInt32(),
+    timeMs: long(),
+    sourceEpochs: array(struct({ epoch: int32(), firstOffset: long() })),
     ofSource: bool({ tag: 0 }),
   },
 })
@@ -97,10 +99,10 @@ const reversalTable = message({
     stateEpoch: int32(),
     request: int32(),
     paused: bool(),
-    sealedOffsets: list(int64),
+    sealedOffsets: longs(),
     withdrawn: bool(),
     abortedTransactions: int32(),
-    windowMs: int64(),
+    windowMs: optionalLong(),
     reason: string(),
     admitsWriters: bool({ tag: 0 }),
     isHurried: bool({ tag: 1 }),
@@ -115,36 +117,17 @@ const published = (key: StateKey, body: Buffer): StateRecord => ({
 export const clusterStatusRecord = (cluster: ClusterStatus): StateRecord =>
   published(clusterStatusKey, clusterTable.encode(cluster, version))
 
-export function linkStatusRecord({ linkId, remoteClusterId, createdTimeMs, ...link }: LinkStatus): StateRecord {
-  const { groupFilters = null, problem = null } = link
-  const more = { remoteClusterId: remoteClusterId ?? null, createdTimeMs: BigInt(createdTimeMs), groupFilters, problem }
-  const value = { ...link, ...more }
-  return published(linkStatusKey(linkId), linkTable.encode(value, version))
-}
+export const linkStatusRecord = (link: LinkStatus): StateRecord =>
+  published(linkStatusKey(link.linkId), linkTable.encode(link, version))
 
-export function mirrorStatusRecord({ linkId, mirrorTopic, stateTimeMs, ...mirror }: MirrorStatus): StateRecord {
-  const { chain, configs, ...rest } = mirror
-  const value = { ...rest, stateTimeMs: BigInt(stateTimeMs), chain: [...chain], configs: [...configs] }
-  return published(mirrorStatusKey(linkId, mirrorTopic), mirrorTable.encode(value, version))
-}
+export const mirrorStatusRecord = (mirror: MirrorStatus): StateRecord =>
+  published(mirrorStatusKey(mirror.linkId, mirror.mirrorTopic), mirrorTable.encode(mirror, version))
 
-export function stopPointStatusRecord(point: StopPointStatus): StateRecord {
-  const { linkId, mirrorTopic, partition, stopOffset, lastSourceEpoch, timeMs, sourceEpochs, ...rest } = point
-  const value = {
-    ...rest,
-    stopOffset: BigInt(stopOffset),
-    lastSourceEpoch: lastSourceEpoch ?? -1,
-    timeMs: BigInt(timeMs),
-    sourceEpochs: sourceEpochs.map(({ epoch, firstOffset }) => ({ epoch, firstOffset: BigInt(firstOffset) })),
-  }
-  return published(stopPointStatusKey(linkId, mirrorTopic, partition), stopPointTable.encode(value, version))
-}
+export const stopPointStatusRecord = (point: StopPointStatus): StateRecord =>
+  published(stopPointStatusKey(point.linkId, point.mirrorTopic, point.partition), stopPointTable.encode(point, version))
 
-export function reversalStatusRecord({ linkId, mirrorTopic, ...reversal }: ReversalStatus): StateRecord {
-  const { sealedOffsets, windowMs = -1, ...rest } = reversal
-  const value = { ...rest, sealedOffsets: sealedOffsets.map(BigInt), windowMs: BigInt(windowMs) }
-  return published(reversalStatusKey(linkId, mirrorTopic), reversalTable.encode(value, version))
-}
+export const reversalStatusRecord = (reversal: ReversalStatus): StateRecord =>
+  published(reversalStatusKey(reversal.linkId, reversal.mirrorTopic), reversalTable.encode(reversal, version))
 
 /** Never throws: an unreadable record is returned as such, with its key. */
 export const decodeStatusRecord = (record: StateRecord): StatusChange => decodeKeyed(record, 'record', decodeValue)
@@ -158,36 +141,23 @@ function decodeValue(key: StateKey, value: Buffer): StatusChange {
   return { kind: 'unreadable', key, reason }
 }
 
+const mirrorOf = ({ scope, name }: StateKey) => ({ linkId: scope, mirrorTopic: name })
+
 const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusChange>> = {
   [statusKinds.cluster]: (key, body) => ({ kind: 'cluster', key, record: clusterTable.decode(body, version) }),
   [statusKinds.link]: (key, body) => {
-    const { remoteClusterId, createdTimeMs, groupFilters, problem, ...link } = linkTable.decode(body, version)
-    const more = { remoteClusterId: remoteClusterId ?? undefined, createdTimeMs: Number(createdTimeMs) }
-    const optional = { groupFilters: groupFilters ?? undefined, problem: problem ?? undefined }
-    return { kind: 'link', key, record: { linkId: key.scope, ...link, ...more, ...optional } }
+    return { kind: 'link', key, record: { linkId: key.scope, ...linkTable.decode(body, version) } }
   },
   [statusKinds.mirror]: (key, body) => {
-    const { stateTimeMs, deniedWriters, ...mirror } = mirrorTable.decode(body, version)
-    const of = { linkId: key.scope, mirrorTopic: key.name, ...(deniedWriters.length > 0 && { deniedWriters }) }
-    return { kind: 'mirror', key, record: { ...of, ...mirror, stateTimeMs: Number(stateTimeMs) } }
+    const { deniedWriters, ...mirror } = mirrorTable.decode(body, version)
+    const record = { ...mirrorOf(key), ...mirror, ...(deniedWriters.length > 0 && { deniedWriters }) }
+    return { kind: 'mirror', key, record }
   },
   [statusKinds.reversal]: (key, body) => {
-    const { sealedOffsets, windowMs, ...rest } = reversalTable.decode(body, version)
-    const of = { linkId: key.scope, mirrorTopic: key.name, sealedOffsets: sealedOffsets.map(Number) }
-    return { kind: 'reversal', key, record: { ...of, ...rest, windowMs: windowMs < 0n ? undefined : Number(windowMs) } }
+    return { kind: 'reversal', key, record: { ...mirrorOf(key), ...reversalTable.decode(body, version) } }
   },
   [statusKinds.stopPoint]: (key, body) => {
-    const { stopOffset, lastSourceEpoch, timeMs, sourceEpochs, ...rest } = stopPointTable.decode(body, version)
-    const record: StopPointStatus = {
-      linkId: key.scope,
-      mirrorTopic: key.name,
-      partition: key.partition,
-      ...rest,
-      stopOffset: Number(stopOffset),
-      lastSourceEpoch: lastSourceEpoch < 0 ? undefined : lastSourceEpoch,
-      timeMs: Number(timeMs),
-      sourceEpochs: sourceEpochs.map(({ epoch, firstOffset }) => ({ epoch, firstOffset: Number(firstOffset) })),
-    }
+    const record = { ...mirrorOf(key), partition: key.partition, ...stopPointTable.decode(body, version) }
     return { kind: 'stop-point', key, record }
   },
 }

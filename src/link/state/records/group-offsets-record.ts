@@ -2,9 +2,11 @@
  * The offsets that a link last wrote for one group, durable before the commit. Offset sync overwrites only these,
  * because any other offset is a local consumer's progress.
  */
+
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, bool, int32, int64, string, struct } from '../../../protocol/schema/field.ts'
+import { array, bool, int32, string, struct } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
+import { long, optional, optionalLong } from './stored-fields.ts'
 
 export interface DatedCommit {
   readonly offset: number
@@ -57,21 +59,20 @@ const table = message({
         partitions: array(
           struct({
             partition: int32(),
-            offset: int64(),
-            previousOffset: int64(),
-            // One element or none.
-            source: array(
+            offset: long(),
+            previousOffset: long(),
+            source: optional(
               struct({
-                offset: int64(),
+                offset: long(),
                 metadata: string({ nullable: '0+' }),
-                timeMs: int64(),
+                timeMs: long(),
                 isShare: bool(),
-                sinceMs: int64({ tag: 0 }),
-                validTo: int64({ tag: 1, default: -1n }),
+                sinceMs: long({ tag: 0 }),
+                validTo: optionalLong({ tag: 1 }),
               }),
               { tag: 0 },
             ),
-            earlier: array(struct({ offset: int64(), metadata: string({ nullable: '0+' }), sinceMs: int64() }), {
+            earlier: array(struct({ offset: long(), metadata: string({ nullable: '0+' }), sinceMs: long() }), {
               tag: 1,
             }),
           }),
@@ -81,64 +82,22 @@ const table = message({
   },
 })
 
-interface EncodedCommit {
-  readonly offset: bigint
-  readonly metadata: string | null
-  readonly sinceMs: bigint
-}
-
-const encodedCommit = ({ offset, metadata, sinceMs }: DatedCommit): EncodedCommit => {
-  return { offset: BigInt(offset), metadata, sinceMs: BigInt(sinceMs) }
-}
-
-const decodedCommit = ({ offset, metadata, sinceMs }: EncodedCommit): DatedCommit => {
-  return { offset: Number(offset), metadata, sinceMs: Number(sinceMs) }
-}
-
-function decodedSource(source: EncodedCommit & { timeMs: bigint; isShare: boolean; validTo: bigint }): StoredCommit {
-  const { timeMs, isShare, validTo } = source
-  return {
-    ...decodedCommit(source),
-    timeMs: Number(timeMs),
-    isShare,
-    ...(validTo >= 0n && { validTo: Number(validTo) }),
-  }
-}
-
 export function encodeGroupOffsets({ written }: GroupOffsetsRecord): Buffer {
-  const topics = [...Map.groupBy(written, ({ topic }) => topic)].map(([topic, partitions]) => ({
-    topic,
-    partitions: partitions.map(({ partition, offset, previousOffset, source, earlier = [] }) => ({
-      partition,
-      offset: BigInt(offset),
-      previousOffset: BigInt(previousOffset),
-      source: source
-        ? [
-            {
-              ...source,
-              ...encodedCommit(source),
-              timeMs: BigInt(source.timeMs),
-              validTo: BigInt(source.validTo ?? -1),
-            },
-          ]
-        : [],
-      earlier: earlier.map(encodedCommit),
-    })),
-  }))
+  const topics = [...Map.groupBy(written, ({ topic }) => topic)].map(([topic, partitions]) => ({ topic, partitions }))
   return table.encode({ topics }, groupOffsetsVersion)
 }
 
+const withoutAbsent = ({ validTo, ...source }: StoredCommit): StoredCommit =>
+  validTo === undefined ? source : { ...source, validTo }
+
 /** Throws DecodeError. */
 export function decodeGroupOffsets(body: Buffer, key: { linkId: Uuid; group: string }): GroupOffsetsRecord {
-  const { topics } = table.decode(body, groupOffsetsVersion)
-  const written = topics.flatMap(({ topic, partitions }) =>
-    partitions.map(({ partition, offset, previousOffset, source: [source], earlier }) => ({
+  const written = table.decode(body, groupOffsetsVersion).topics.flatMap(({ topic, partitions }) =>
+    partitions.map(({ source, earlier, ...offset }) => ({
       topic,
-      partition,
-      offset: Number(offset),
-      previousOffset: Number(previousOffset),
-      ...(source && { source: decodedSource(source) }),
-      ...(earlier.length > 0 && { earlier: earlier.map(decodedCommit) }),
+      ...offset,
+      ...(source && { source: withoutAbsent(source) }),
+      ...(earlier.length > 0 && { earlier }),
     })),
   )
   return { ...key, written }

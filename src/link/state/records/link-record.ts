@@ -1,13 +1,14 @@
 /** The record of one cluster link in `__lockstep_state`. */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, int64, string, struct } from '../../../protocol/schema/field.ts'
+import { string } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
 import { regexFiltersKey } from '../../config/name-filters.ts'
 import { isInbound } from '../../config/tunnel-configs.ts'
 import { cutoverFields, decodedCutover } from './cutover-record.ts'
 import { decodedSchemas, encodedSchemas, type SchemasRecord, schemasFields } from './schemas-record.ts'
+import { known, long, optional, optionalLong, optionalString, stringMap } from './stored-fields.ts'
 
 export interface LinkRecord {
   readonly linkId: Uuid
@@ -42,49 +43,32 @@ const table = message({
   fields: {
     name: string(),
     mode: string(),
-    remoteClusterId: string({ nullable: '0+' }),
-    createdTimeMs: int64(),
-    deletingSinceMs: int64(),
-    configs: array(struct({ key: string(), value: string() })),
-    cutovers: array(cutoverFields, { tag: 0 }),
-    schemas: array(schemasFields, { tag: 1 }),
+    remoteClusterId: optionalString(),
+    createdTimeMs: long(),
+    deletingSinceMs: optionalLong(),
+    configs: stringMap(),
+    cutover: optional(cutoverFields, { tag: 0 }),
+    schemas: optional(schemasFields, { tag: 1 }),
   },
 })
 
 export function encodeLinkRecord(record: LinkRecord): Buffer {
   const inbound = isInbound(record.configs) ? INBOUND_SUFFIX : ''
   const regex = regexFiltersKey(record.configs) === undefined ? '' : REGEX_SUFFIX
-  return table.encode(
-    {
-      name: record.name,
-      mode: `${record.mode}${inbound}${regex}`,
-      remoteClusterId: record.remoteClusterId ?? null,
-      createdTimeMs: BigInt(record.createdTimeMs),
-      deletingSinceMs: BigInt(record.deletingSinceMs ?? -1),
-      configs: [...record.configs].map(([key, value]) => ({ key, value })),
-      cutovers: record.cutover ? [record.cutover] : [],
-      schemas: record.schemas ? [encodedSchemas(record.schemas)] : [],
-    },
-    linkRecordVersion,
-  )
+  const schemas = record.schemas && encodedSchemas(record.schemas)
+  return table.encode({ ...record, mode: `${record.mode}${inbound}${regex}`, schemas }, linkRecordVersion)
 }
 
 /** Throws DecodeError, or RangeError for a mode of a newer version. */
 export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
-  const value = table.decode(body, linkRecordVersion)
+  const { cutover, schemas, ...value } = table.decode(body, linkRecordVersion)
   const mode = value.mode.replace(INBOUND_SUFFIX, '').replace(REGEX_SUFFIX, '')
-  if (mode !== 'DESTINATION' && mode !== 'BIDIRECTIONAL' && mode !== 'SOURCE')
-    throw new RangeError(`unknown mode ${value.mode}`)
   return {
+    ...value,
     linkId,
-    name: value.name,
-    mode,
-    remoteClusterId: value.remoteClusterId ?? undefined,
-    createdTimeMs: Number(value.createdTimeMs),
-    deletingSinceMs: value.deletingSinceMs < 0n ? undefined : Number(value.deletingSinceMs),
-    configs: new Map(value.configs.map(({ key, value: text }) => [key, text])),
-    ...(value.cutovers[0] && { cutover: decodedCutover(value.cutovers[0]) }),
-    ...(value.schemas[0] && { schemas: decodedSchemas(value.schemas[0]) }),
+    mode: known('mode', ['DESTINATION', 'BIDIRECTIONAL', 'SOURCE'], mode),
+    ...(cutover && { cutover: decodedCutover(cutover) }),
+    ...(schemas && { schemas: decodedSchemas(schemas) }),
   }
 }
 

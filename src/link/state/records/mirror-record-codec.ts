@@ -1,10 +1,21 @@
 /** Encodes and decodes mirror records for the record codec. */
+
 import type { Uuid } from '../../../core/uuid.ts'
 import { array, bool, float64, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
-import { type Infer, message } from '../../../protocol/schema/message.ts'
+import { message } from '../../../protocol/schema/message.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import type { MirrorRecord } from './mirror-record.ts'
 import { mirrorTopicTable } from './mirror-topic-state.ts'
+import {
+  known,
+  long,
+  longs,
+  optional,
+  optionalInt32,
+  optionalLong,
+  optionalString,
+  stringMap,
+} from './stored-fields.ts'
 
 /** Newest version that is written and understood. */
 export const mirrorRecordVersion = 6
@@ -18,26 +29,26 @@ const table = message({
     sourceTopic: string(),
     sourceTopicId: uuid(),
     sourceClusterId: string(),
-    createdTimeMs: int64(),
+    createdTimeMs: long(),
     state: string(),
     stateEpoch: int32(),
-    stateTimeMs: int64(),
-    reason: string({ nullable: '0+' }),
+    stateTimeMs: long(),
+    reason: optionalString(),
     held: bool(),
-    failedFrom: string({ nullable: '0+' }),
-    failures: array(struct({ partition: int32(), error: string(), reason: string(), timeMs: int64() })),
-    transientErrors: array(struct({ kind: string(), sinceMs: int64() })),
-    stoppingAction: string({ nullable: '0+' }),
-    stoppingSinceMs: int64(),
-    startOffsets: list(int64),
+    failedFrom: optionalString(),
+    failures: array(struct({ partition: int32(), error: string(), reason: string(), timeMs: long() })),
+    transientErrors: array(struct({ kind: string(), sinceMs: long() })),
+    stoppingAction: optionalString(),
+    stoppingSinceMs: long(),
+    startOffsets: longs(),
     stopPoints: array(
       struct({
         partition: int32(),
-        stopOffset: int64(),
-        lastSourceEpoch: int32(),
-        timeMs: int64(),
-        lastSourceFetchOffset: int64(),
-        lag: int64(),
+        stopOffset: long(),
+        lastSourceEpoch: optionalInt32(),
+        timeMs: long(),
+        lastSourceFetchOffset: long(),
+        lag: optionalLong(),
         openTransactions: int32(),
         overlappingProducerIds: list(int64, { versions: '2+' }),
         ofSource: bool({ tag: 0 }),
@@ -47,105 +58,68 @@ const table = message({
         hasUnknownWriters: bool({ tag: 2 }),
       }),
     ),
-    history: array(struct({ state: string(), event: string(), reason: string(), timeMs: int64() })),
+    history: array(struct({ state: string(), event: string(), reason: string(), timeMs: long() })),
     together: list(string, { versions: '1+' }),
     stoppingKeepsRetention: bool({ versions: '2+' }),
-    handOver: array(struct({ plan: string(), endOffsets: list(int64), warnings: list(string) }), { versions: '3+' }),
-    trueConfigs: array(struct({ key: string(), value: string() }), { versions: '3+' }),
-    restore: array(
+    handOver: optional(struct({ plan: string(), endOffsets: longs(), warnings: list(string) }), { versions: '3+' }),
+    trueConfigs: stringMap({ versions: '3+' }),
+    restore: optional(
       struct({
         paused: bool(),
         exportsTail: bool(),
-        sinceMs: int64(),
+        sinceMs: long(),
         truncations: array(
           struct({
             partition: int32(),
-            offset: int64(),
-            endOffset: int64(),
-            messages: int64(),
-            sourceEpoch: int32(),
+            offset: long(),
+            endOffset: long(),
+            messages: long(),
+            sourceEpoch: optionalInt32(),
           }),
         ),
         plan: string({ versions: '5+' }),
-        givenUp: string({ versions: '5+', nullable: '5+', default: null }),
+        givenUp: optionalString({ versions: '5+' }),
       }),
       { versions: '4+' },
     ),
-    reversal: array(
+    reversal: optional(
       struct({
         paused: bool(),
-        sinceMs: int64(),
+        sinceMs: long(),
         request: int32(),
         together: list(string),
         closed: bool(),
-        sealedOffsets: list(int64),
+        sealedOffsets: longs(),
         abortedTransactions: int32(),
         withdrawn: bool(),
-        windowMs: int64(),
+        windowMs: optionalLong(),
         writers: string({ versions: '6+', default: 'refused' }),
         hurried: bool({ versions: '6+' }),
         plan: string({ versions: '6+' }),
-        givenUp: string({ versions: '6+', nullable: '6+', default: null }),
+        givenUp: optionalString({ versions: '6+' }),
       }),
       { versions: '5+' },
     ),
     fence: string({ tag: 0 }),
     operatorAcls: list(string, { tag: 1 }),
-    promoteHolds: array(struct({ isHeld: bool(), sinceMs: float64() }), { tag: 2 }),
-    retryWindows: array(struct({ plan: string(), sinceMs: float64() }), { tag: 3 }),
+    promoteHold: optional(struct({ isHeld: bool(), sinceMs: float64() }), { tag: 2 }),
+    retryWindow: optional(struct({ plan: string(), sinceMs: float64() }), { tag: 3 }),
     convertedMs: list(int64, { tag: 4 }),
-    stoppingRecoveries: array(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
+    recovery: optional(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
   },
 })
 
-export function encodeMirrorRecord(record: MirrorRecord): Buffer {
-  return table.encode(
-    {
-      topicId: record.topicId,
-      sourceTopic: record.sourceTopic,
-      sourceTopicId: record.sourceTopicId,
-      sourceClusterId: record.sourceClusterId,
-      createdTimeMs: BigInt(record.createdTimeMs),
-      state: record.state,
-      stateEpoch: record.stateEpoch,
-      stateTimeMs: BigInt(record.stateTimeMs),
-      reason: record.reason ?? null,
-      held: record.held,
-      failedFrom: record.failedFrom ?? null,
-      failures: record.failures.map(failure => ({ ...failure, timeMs: BigInt(failure.timeMs) })),
-      transientErrors: record.transientErrors.map(({ kind, sinceMs }) => ({ kind, sinceMs: BigInt(sinceMs) })),
-      stoppingAction: record.stopping?.action ?? null,
-      stoppingSinceMs: BigInt(record.stopping?.sinceMs ?? -1),
-      startOffsets: record.startOffsets.map(BigInt),
-      stopPoints: record.stopPoints.map(point => ({
-        partition: point.partition,
-        stopOffset: BigInt(point.stopOffset),
-        lastSourceEpoch: point.lastSourceEpoch ?? -1,
-        timeMs: BigInt(point.timeMs),
-        lastSourceFetchOffset: BigInt(point.lastSourceFetchOffset),
-        lag: BigInt(point.lag ?? -1),
-        openTransactions: point.openTransactions,
-        overlappingProducerIds: [...point.overlappingProducerIds],
-        ofSource: point.ofSource,
-        splitWriters: [...(point.splitWriters ?? [])],
-        hasUnknownWriters: point.hasUnknownWriters ?? false,
-      })),
-      history: record.history.map(change => ({ ...change, timeMs: BigInt(change.timeMs) })),
-      together: [...record.together],
-      stoppingKeepsRetention: record.stopping?.keepsRetention ?? false,
-      handOver: handOvers(record),
-      trueConfigs: [...record.trueConfigs].map(([key, value]) => ({ key, value })),
-      restore: restores(record),
-      reversal: reversals(record),
-      fence: record.fence ?? '',
-      operatorAcls: [...(record.operatorAcls ?? [])],
-      promoteHolds: record.promoteHold ? [record.promoteHold] : [],
-      retryWindows: record.retryWindow ? [record.retryWindow] : [],
-      convertedMs: record.convertedMs === undefined ? [] : [BigInt(record.convertedMs)],
-      stoppingRecoveries: record.stopping?.recovery ? [record.stopping.recovery] : [],
-    },
-    mirrorRecordVersion,
-  )
+export function encodeMirrorRecord({ stopping, convertedMs, ...record }: MirrorRecord): Buffer {
+  const value = {
+    ...record,
+    stoppingAction: stopping?.action,
+    stoppingSinceMs: stopping?.sinceMs ?? -1,
+    stoppingKeepsRetention: stopping?.keepsRetention,
+    handOver: stopping?.handOver,
+    recovery: stopping?.recovery,
+    convertedMs: convertedMs === undefined ? [] : [BigInt(convertedMs)],
+  }
+  return table.encode(value, mirrorRecordVersion)
 }
 
 /** Throws DecodeError, or RangeError for a state or action of a newer version. */
@@ -154,121 +128,43 @@ export function decodeMirrorRecord(
   key: { linkId: Uuid; mirrorTopic: string },
   version: number,
 ): MirrorRecord {
-  const value = table.decode(body, version)
+  const { stoppingAction, stoppingSinceMs, stoppingKeepsRetention, handOver, recovery, ...others } = table.decode(
+    body,
+    version,
+  )
+  const { fence, operatorAcls, promoteHold, retryWindow, convertedMs, reversal, ...value } = others
+  const knownAcls = operatorAcls.filter(name => name === 'allow' || name === 'deny')
+  const stopping = {
+    sinceMs: stoppingSinceMs,
+    keepsRetention: stoppingKeepsRetention,
+    handOver,
+    ...(recovery && { recovery }),
+  }
   return {
     ...key,
-    topicId: value.topicId,
-    sourceTopic: value.sourceTopic,
-    sourceTopicId: value.sourceTopicId,
-    sourceClusterId: value.sourceClusterId,
-    createdTimeMs: Number(value.createdTimeMs),
+    ...value,
     state: storedState(value.state),
-    stateEpoch: value.stateEpoch,
-    stateTimeMs: Number(value.stateTimeMs),
-    reason: value.reason ?? undefined,
-    held: value.held,
-    failedFrom: value.failedFrom === null ? undefined : storedState(value.failedFrom),
-    failures: value.failures.map(failure => ({ ...failure, timeMs: Number(failure.timeMs) })),
-    transientErrors: value.transientErrors.map(({ kind, sinceMs }) => ({ kind, sinceMs: Number(sinceMs) })),
-    stopping: stopping(value),
-    restore: restore(value),
-    reversal: reversal(value),
-    startOffsets: value.startOffsets.map(Number),
-    stopPoints: value.stopPoints.map(point => ({
-      partition: point.partition,
-      stopOffset: Number(point.stopOffset),
-      lastSourceEpoch: point.lastSourceEpoch < 0 ? undefined : point.lastSourceEpoch,
-      timeMs: Number(point.timeMs),
-      lastSourceFetchOffset: Number(point.lastSourceFetchOffset),
-      lag: point.lag < 0n ? undefined : Number(point.lag),
-      openTransactions: point.openTransactions,
-      overlappingProducerIds: point.overlappingProducerIds,
-      ofSource: point.ofSource,
-      ...(point.splitWriters.length > 0 && { splitWriters: point.splitWriters }),
-      ...(point.hasUnknownWriters && { hasUnknownWriters: true as const }),
+    failedFrom: value.failedFrom === undefined ? undefined : storedState(value.failedFrom),
+    stopping:
+      stoppingAction === undefined
+        ? undefined
+        : { action: known('stop action', ['failover', 'promote'], stoppingAction), ...stopping },
+    reversal: reversal && {
+      ...reversal,
+      writers: known('state of writers', ['admitted', 'leaving', 'refused'], reversal.writers),
+    },
+    stopPoints: value.stopPoints.map(({ splitWriters, hasUnknownWriters, ...point }) => ({
+      ...point,
+      ...(splitWriters.length > 0 && { splitWriters }),
+      ...(hasUnknownWriters && { hasUnknownWriters }),
     })),
-    history: value.history.map(change => ({
-      ...change,
-      state: storedState(change.state),
-      timeMs: Number(change.timeMs),
-    })),
-    together: value.together,
-    trueConfigs: new Map(value.trueConfigs.map(({ key: name, value: text }) => [name, text])),
-    ...fence(value),
-    ...operatorAcls(value),
-    ...(value.promoteHolds[0] && { promoteHold: value.promoteHolds[0] }),
-    ...(value.retryWindows[0] && { retryWindow: value.retryWindows[0] }),
-    ...(value.convertedMs.length > 0 && { convertedMs: Number(value.convertedMs[0]) }),
+    history: value.history.map(change => ({ ...change, state: storedState(change.state) })),
+    ...(fence !== '' && { fence: known('write fence', ['changing', 'forwarding'], fence) }),
+    ...(knownAcls.length > 0 && { operatorAcls: knownAcls }),
+    ...(promoteHold && { promoteHold }),
+    ...(retryWindow && { retryWindow }),
+    ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }
-}
-
-function fence({ fence: kind }: Infer<typeof table>): Pick<MirrorRecord, 'fence'> {
-  if (kind === '') return {}
-  if (kind !== 'changing' && kind !== 'forwarding') throw new RangeError(`unknown write fence ${kind}`)
-  return { fence: kind }
-}
-
-function operatorAcls(value: Infer<typeof table>): Pick<MirrorRecord, 'operatorAcls'> {
-  const known = value.operatorAcls.filter(name => name === 'allow' || name === 'deny')
-  return known.length > 0 ? { operatorAcls: known } : {}
-}
-
-/** One or none. */
-function handOvers({ stopping }: MirrorRecord) {
-  const { handOver } = stopping ?? {}
-  if (!handOver) return []
-  return [{ ...handOver, endOffsets: handOver.endOffsets.map(BigInt), warnings: [...handOver.warnings] }]
-}
-
-/** One or none. */
-function restores({ restore: of }: MirrorRecord) {
-  if (!of) return []
-  const truncations = of.truncations.map(({ partition, offset, endOffset, messages, sourceEpoch = -1 }) => {
-    const [offsets, ends, counts] = [BigInt(offset), BigInt(endOffset), BigInt(messages)]
-    return { partition, offset: offsets, endOffset: ends, messages: counts, sourceEpoch }
-  })
-  return [{ ...of, sinceMs: BigInt(of.sinceMs), truncations, givenUp: of.givenUp ?? null }]
-}
-
-function restore({ restore: [of] }: Infer<typeof table>): MirrorRecord['restore'] {
-  if (!of) return undefined
-  const truncations = of.truncations.map(({ partition, offset, endOffset, messages, sourceEpoch }) => ({
-    partition,
-    offset: Number(offset),
-    endOffset: Number(endOffset),
-    messages: Number(messages),
-    sourceEpoch: sourceEpoch < 0 ? undefined : sourceEpoch,
-  }))
-  return { ...of, sinceMs: Number(of.sinceMs), truncations, givenUp: of.givenUp ?? undefined }
-}
-
-/** One or none. */
-function reversals({ reversal: of }: MirrorRecord) {
-  if (!of) return []
-  const times = { sinceMs: BigInt(of.sinceMs), windowMs: BigInt(of.windowMs ?? -1) }
-  const more = { together: [...of.together], sealedOffsets: of.sealedOffsets.map(BigInt), givenUp: of.givenUp ?? null }
-  return [{ ...of, ...times, ...more }]
-}
-
-function reversal({ reversal: [of] }: Infer<typeof table>): MirrorRecord['reversal'] {
-  if (!of) return undefined
-  const times = { sinceMs: Number(of.sinceMs), windowMs: of.windowMs < 0n ? undefined : Number(of.windowMs) }
-  const { writers } = of
-  if (writers !== 'admitted' && writers !== 'leaving' && writers !== 'refused')
-    throw new RangeError(`unknown state of writers ${writers}`)
-  return { ...of, ...times, writers, sealedOffsets: of.sealedOffsets.map(Number), givenUp: of.givenUp ?? undefined }
-}
-
-function stopping(value: Infer<typeof table>): MirrorRecord['stopping'] {
-  const { stoppingAction: action } = value
-  if (action === null) return undefined
-  if (action !== 'failover' && action !== 'promote') throw new RangeError(`unknown stop action ${action}`)
-  const [handOver] = value.handOver.map(of => ({ ...of, endOffsets: of.endOffsets.map(Number) }))
-  const {
-    stoppingKeepsRetention: keepsRetention,
-    stoppingRecoveries: [recovery],
-  } = value
-  return { action, sinceMs: Number(value.stoppingSinceMs), keepsRetention, handOver, ...(recovery && { recovery }) }
 }
 
 function storedState(text: string): MirrorState {

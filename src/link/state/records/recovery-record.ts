@@ -2,10 +2,12 @@
  * Records which of a link's recent rounds each mirror holds. It has the kind and version of the coordinator's no-op,
  * whose body earlier releases ignore.
  */
+
 import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, int32, int64, list, struct, uuid } from '../../../protocol/schema/field.ts'
+import { array, int32, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
+import { long, longs } from './stored-fields.ts'
 
 /** A read of the source's log end offsets. It is a recovery point of the mirrors that hold those offsets. */
 export interface RecoveryRound {
@@ -32,10 +34,10 @@ const table = message({
   versions: '0',
   flexibleFrom: 0,
   fields: {
-    timesMs: list(int64),
+    timesMs: longs(),
     // Bit n of `rounds` is set if the topic lacks round n.
     lagging: array(struct({ topicId: uuid(), rounds: int32() })),
-    progress: array(struct({ topicId: uuid(), ends: array(struct({ offset: int64(), leaderEpoch: int32() })) })),
+    progress: array(struct({ topicId: uuid(), ends: array(struct({ offset: long(), leaderEpoch: int32() })) })),
   },
 })
 
@@ -44,12 +46,9 @@ export function encodeRecovery({ rounds, progress }: RecoveryRecord): Buffer {
   for (const [index, { lagging }] of rounds.entries())
     for (const topicId of lagging) masks.set(topicId, (masks.get(topicId) ?? 0) | (1 << index))
   const value = {
-    timesMs: rounds.map(({ timeMs }) => BigInt(timeMs)),
+    timesMs: rounds.map(({ timeMs }) => timeMs),
     lagging: [...masks].map(([topicId, mask]) => ({ topicId, rounds: mask })),
-    progress: [...progress].map(([topicId, ends]) => ({
-      topicId,
-      ends: ends.map(end => ({ ...end, offset: BigInt(end.offset) })),
-    })),
+    progress: [...progress].map(([topicId, ends]) => ({ topicId, ends })),
   }
   return table.encode(value, recoveryVersion)
 }
@@ -60,14 +59,9 @@ export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
   return {
     linkId,
     rounds: timesMs.map((timeMs, index) => ({
-      timeMs: Number(timeMs),
+      timeMs,
       lagging: new Set(lagging.filter(({ rounds }) => rounds & (1 << index)).map(({ topicId }) => topicId)),
     })),
-    progress: new Map(
-      progress.map(({ topicId, ends }) => [
-        topicId,
-        ends.map(({ offset, leaderEpoch }) => ({ offset: Number(offset), leaderEpoch })),
-      ]),
-    ),
+    progress: new Map(progress.map(({ topicId, ends }) => [topicId, ends])),
   }
 }

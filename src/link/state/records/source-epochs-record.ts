@@ -1,7 +1,9 @@
 /** The source leader epoch of each mirrored offset, as ranges. A range is durable before its first append. */
+
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, int32, int64, list, struct } from '../../../protocol/schema/field.ts'
+import { array, int32, list, struct } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
+import { long, optional } from './stored-fields.ts'
 
 /** All offsets from `firstOffset` up to the next range carry this leader epoch at the source. */
 export interface EpochRange {
@@ -50,35 +52,26 @@ const table = message({
   versions: '0-1',
   flexibleFrom: 0,
   fields: {
-    ranges: array(struct({ epoch: int32(), firstOffset: int64() })),
+    ranges: array(struct({ epoch: int32(), firstOffset: long() })),
     ledEpochs: list(int32, { versions: '1+' }),
-    // Each has one element or none.
-    checked: array(
+    checked: optional(
       struct({
-        timeMs: int64(),
-        offset: int64(),
+        timeMs: long(),
+        offset: long(),
         replica: int32(),
         leaderEpoch: int32(),
         stateEpoch: int32(),
-        deleteRetentionMs: int64(),
+        deleteRetentionMs: long(),
       }),
       { tag: 0 },
     ),
-    unchecked: array(struct({ replica: int32() }), { tag: 1 }),
+    unchecked: optional(struct({ replica: int32() }), { tag: 1 }),
   },
 })
 
 export function encodeSourceEpochs(record: SourceEpochsRecord): Buffer {
-  const ranges = record.ranges.map(({ epoch, firstOffset }) => ({ epoch, firstOffset: BigInt(firstOffset) }))
   const { gaps } = record
-  const checked = (gaps?.kind === 'checked' ? [gaps] : []).map(one => ({
-    ...one,
-    timeMs: BigInt(one.timeMs),
-    offset: BigInt(one.offset),
-    deleteRetentionMs: BigInt(one.deleteRetentionMs),
-  }))
-  const unchecked = gaps?.kind === 'unchecked' ? [gaps] : []
-  return table.encode({ ranges, ledEpochs: [...record.ledEpochs], checked, unchecked }, sourceEpochsVersion)
+  return table.encode({ ...record, ...(gaps && { [gaps.kind]: gaps }) }, sourceEpochsVersion)
 }
 
 /** Throws DecodeError. */
@@ -87,21 +80,9 @@ export function decodeSourceEpochs(
   key: Omit<SourceEpochsRecord, 'ranges' | 'ledEpochs'>,
   version: number,
 ): SourceEpochsRecord {
-  const { ranges, ledEpochs, checked, unchecked } = table.decode(body, version)
-  const [gaps]: GapState[] = [
-    ...unchecked.map(({ replica }) => ({ kind: 'unchecked' as const, replica })),
-    ...checked.map(one => ({
-      ...one,
-      kind: 'checked' as const,
-      timeMs: Number(one.timeMs),
-      offset: Number(one.offset),
-      deleteRetentionMs: Number(one.deleteRetentionMs),
-    })),
-  ]
-  return {
-    ...key,
-    ...(gaps && { gaps }),
-    ledEpochs,
-    ranges: ranges.map(({ epoch, firstOffset }) => ({ epoch, firstOffset: Number(firstOffset) })),
-  }
+  const { checked, unchecked, ...value } = table.decode(body, version)
+  const gaps: GapState | undefined = unchecked
+    ? { kind: 'unchecked', ...unchecked }
+    : checked && { kind: 'checked', ...checked }
+  return { ...key, ...value, ...(gaps && { gaps }) }
 }
