@@ -1,23 +1,17 @@
 /** The summary of a cutover in links and events, and the route that lists its groups. */
+
 import type { CutoverSummary } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
+import { fromView } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster } from '../ports.ts'
-import { CutoverGroupDataList, type CutoverSummaryData } from '../schemas/cutover-status.ts'
+import { CutoverGroupDataList, CutoverSummaryData } from '../schemas/cutover-status.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
 
 const operation = operationsOf('mirrors')
 
-export const cutoverSummaryData = (summary: CutoverSummary): CutoverSummaryData => ({
-  state: summary.state,
-  mirror_topic_names: [...summary.topics],
-  start_time_ms: summary.startTimeMs,
-  deadline_ms: summary.deadlineMs,
-  blocked_since_ms: summary.blockedSinceMs,
-  blocked_topics: [...summary.blockedTopics],
-  rollback_reason: summary.rollbackReason,
-  message: summary.message,
-})
+export const cutoverSummaryData = (summary: CutoverSummary): CutoverSummaryData =>
+  fromView(CutoverSummaryData, { ...summary, mirrorTopicNames: summary.topics })
 
 export function cutoverGroupRoutes(app: RestApp, context: RestContext): void {
   app.get(

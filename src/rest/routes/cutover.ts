@@ -1,6 +1,8 @@
 /** A link's cutover: check readiness, begin, describe, abort and unblock. */
+
 import type { CutoverRequest, CutoverView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
+import { fromView, resource } from '../from-view.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { CutoverBody, CutoverData, ReadinessData, UnblockBody, UnblockData } from '../schemas/cutover.ts'
 import { commonErrors, LinkParams } from '../schemas/envelope.ts'
@@ -93,23 +95,12 @@ const requestOf = (body: CutoverBody): CutoverRequest => ({
   timeoutMs: body.timeout_ms,
 })
 
-const cutoverData = (view: CutoverView, base: string, link: string): CutoverData => ({
-  kind: 'KafkaCutover',
-  metadata: { self: `${base}/links/${link}/cutover`, resource_name: null },
-  link_name: link,
-  state: view.state,
-  waiting_for: view.waitingFor ?? null,
-  rollback_reason: view.rollbackReason,
-  blocks_writes: view.blocksWrites,
-  write_block: view.writeBlock,
-  blocked_topics: [...view.blockedTopics],
-  ...(view.deniedTopics && { denied_topics: [...view.deniedTopics] }),
-  ...(view.readOnlyTopics && { read_only_topics: [...view.readOnlyTopics] }),
-  quiet_period_ms: view.quietPeriodMs,
-  start_time_ms: view.startTimeMs,
-  deadline_ms: view.deadlineMs,
-  time_without_writers_ms: view.writableMs < 0 ? null : view.writableMs - view.writesEndedMs,
-  stranded_records: view.strandedRecords < 0 ? null : view.strandedRecords,
-  warnings: [...view.warnings],
-  topics: view.topics.map(topic => ({ mirror_topic_name: topic.mirrorTopic, end_offsets: topic.endOffsets })),
-})
+const cutoverData = (view: CutoverView, base: string, link: string): CutoverData =>
+  fromView(CutoverData, {
+    ...view,
+    ...resource('KafkaCutover', `${base}/links/${link}/cutover`),
+    linkName: link,
+    timeWithoutWritersMs: view.writableMs < 0 ? null : view.writableMs - view.writesEndedMs,
+    strandedRecords: view.strandedRecords < 0 ? null : view.strandedRecords,
+    topics: view.topics.map(topic => ({ ...topic, mirrorTopicName: topic.mirrorTopic })),
+  })

@@ -1,11 +1,13 @@
 /** Groups that a link keeps in step, and its tasks (our own additions): list, adopt, move, run now. */
+
 import { Type } from 'typebox'
 import type { GroupOffsetView, MirrorView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
+import { fromView, resource } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
-import { AdoptGroupResponse, LinkGroupDataList, MoveGroupResponse } from '../schemas/groups.ts'
+import { AdoptGroupResponse, LinkGroupData, LinkGroupDataList, MoveGroupResponse } from '../schemas/groups.ts'
 
 const operation = operationsOf('links')
 const LINK = '/kafka/v3/clusters/:cluster_id/links/:link_name'
@@ -22,10 +24,17 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
       const rows = context.engine.listGroupOffsets(link)
       const mirrors = rows.length === 0 ? [] : context.engine.listMirrors({ link, status: 'ACTIVE' })
       const byTopic = new Map(mirrors.map(mirror => [mirror.mirrorTopicName, mirror]))
-      const data = rows.map(row => ({
-        ...groupData(row, { link, self }),
-        source_lag: sourceLag(row, byTopic.get(row.topic)),
-      }))
+      const data = rows.map(row =>
+        fromView(LinkGroupData, {
+          ...row,
+          ...resource('KafkaLinkGroupData', self),
+          linkName: link,
+          groupId: row.group,
+          sourceGroupId: row.sourceGroup,
+          topicName: row.topic,
+          sourceLag: sourceLag(row, byTopic.get(row.topic)),
+        }),
+      )
       return listOf('KafkaLinkGroupDataList', self, data) satisfies LinkGroupDataList
     },
   )
@@ -90,21 +99,3 @@ function sourceLag(row: GroupOffsetView, activeMirror: MirrorView | undefined): 
   const lag = partition.sourceHighWatermark - row.sourceOffset
   return lag < 0 ? null : lag
 }
-
-const groupData = (row: GroupOffsetView, { link, self }: { link: string; self: string }) => ({
-  kind: 'KafkaLinkGroupData' as const,
-  metadata: { self, resource_name: null },
-  link_name: link,
-  group_id: row.group,
-  source_group_id: row.sourceGroup,
-  topic_type: row.topicType,
-  topic_name: row.topic,
-  partition: row.partition,
-  source_offset: row.sourceOffset,
-  synced_offset: row.syncedOffset,
-  synced_time_ms: row.syncedTimeMs,
-  age_ms: row.ageMs,
-  clamped: row.clamped,
-  state: row.state,
-  reason: row.reason,
-})

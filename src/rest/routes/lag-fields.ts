@@ -1,6 +1,8 @@
 /** Builds the catch-up and lag history fields for the link and mirror routes. */
+
 import type { LagHistoryApi } from '../../link/api/engine-api.ts'
-import type { CatchUp, LagSample } from '../schemas/lag.ts'
+import { fromView } from '../from-view.ts'
+import { CatchUp, LagSample } from '../schemas/lag.ts'
 
 export function lagFieldsOf(
   history: LagHistoryApi,
@@ -8,20 +10,7 @@ export function lagFieldsOf(
   query: { readonly include_lag_history?: string } = {},
 ): { catch_up: CatchUp | null; lag_history?: LagSample[] } {
   const view = history.catchUp(link, topic)
-  const catchUp = view && {
-    state: view.state,
-    lag: view.lag,
-    peak_lag: view.peakLag,
-    percent: view.percent,
-    remaining_ms: view.remainingMs,
-    ...(view.limitedBy && { limited_by: view.limitedBy }),
-  }
+  const catchUp = view && fromView(CatchUp, { ...view, limitedBy: view.limitedBy ?? undefined })
   if (query.include_lag_history !== 'true') return { catch_up: catchUp }
-  const samples = history.samples(link, topic).map(({ timeMs, lag, bytesPerSecond, recoveryPointAgeMs }) => ({
-    time_ms: timeMs,
-    lag,
-    bytes_per_second: bytesPerSecond,
-    ...(recoveryPointAgeMs !== undefined && { recovery_point_age_ms: recoveryPointAgeMs }),
-  }))
-  return { catch_up: catchUp, lag_history: samples }
+  return { catch_up: catchUp, lag_history: history.samples(link, topic).map(sample => fromView(LagSample, sample)) }
 }

@@ -1,11 +1,13 @@
 /** The Lockstep nodes of this cluster: who they are and how they are, and how one that has gone is removed. */
+
 import { Type } from 'typebox'
 import type { NodeView } from '../cluster-ports.ts'
 import { admit, type RestApp, type RestContext } from '../context.ts'
 import { restError } from '../errors.ts'
+import { fromView, resource } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
-import { type NodeData, NodeDataList } from '../schemas/clusters.ts'
+import { NodeData, NodeDataList } from '../schemas/clusters.ts'
 import { ClusterParams, listOf, PathNumber } from '../schemas/envelope.ts'
 
 const operation = operationsOf('node')
@@ -37,18 +39,5 @@ export function nodeRoutes(app: RestApp, context: RestContext): void {
   )
 }
 
-const nodeData = (base: string, node: NodeView): NodeData => ({
-  kind: 'KafkaNodeData',
-  metadata: { self: `${base}/nodes/${node.nodeId}`, resource_name: null },
-  node_id: node.nodeId,
-  mode: node.mode,
-  ...(node.guarantee !== undefined && { guarantee: node.guarantee }),
-  version: node.version,
-  rest_url: node.restUrl,
-  partitions_led: node.partitionsLed,
-  mirror_partitions_led: node.mirrorPartitionsLed,
-  cordoned: node.cordoned,
-  health: node.health,
-  health_message: node.healthMessage,
-  link_coordinator: node.linkCoordinator,
-})
+const nodeData = (base: string, node: NodeView): NodeData =>
+  fromView(NodeData, { ...node, ...resource('KafkaNodeData', `${base}/nodes/${node.nodeId}`) })

@@ -1,12 +1,14 @@
 /** Why topics of a link's source are, or are not, mirrored (our own additions). */
+
 import { Type } from 'typebox'
 import type { TopicExplanation } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
+import { fromView, resource } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster } from '../ports.ts'
 import { segment } from '../resource-urls.ts'
 import { LinkParams, listOf, MirrorParams } from '../schemas/envelope.ts'
-import { MirrorExplanation, SourceTopicDataList } from '../schemas/source-topics.ts'
+import { MirrorExplanation, SourceTopicData, SourceTopicDataList } from '../schemas/source-topics.ts'
 
 const operation = operationsOf('links')
 const LINK = '/kafka/v3/clusters/:cluster_id/links/:link_name'
@@ -23,18 +25,9 @@ export function sourceTopicRoutes(app: RestApp, context: RestContext): void {
       const base = admitWhenReady(context, request, [describeCluster])
       const link = request.params.link_name
       const self = `${base}/links/${segment(link)}/source-topics`
-      const data = (await context.engine.topics.list(link)).map(topic => ({
-        kind: 'KafkaSourceTopicData' as const,
-        metadata: { self, resource_name: null },
-        link_name: link,
-        source_topic_name: topic.sourceTopicName,
-        mirror_topic_name: topic.mirrorTopicName,
-        num_partitions: topic.numPartitions,
-        mirrored: topic.mirrored,
-        mirror_status: topic.mirrorStatus,
-        reason: topic.reason,
-        message: topic.message,
-      }))
+      const data = (await context.engine.topics.list(link)).map(topic =>
+        fromView(SourceTopicData, { ...topic, ...resource('KafkaSourceTopicData', self), linkName: link }),
+      )
       return listOf('KafkaSourceTopicDataList', self, data) satisfies SourceTopicDataList
     },
   )
@@ -76,15 +69,5 @@ function explainRoutes(app: RestApp, context: RestContext): void {
   )
 }
 
-function explanationData(explained: TopicExplanation, self: string): MirrorExplanation {
-  return {
-    kind: 'KafkaMirrorExplanation',
-    metadata: { self, resource_name: null },
-    link_name: explained.linkName,
-    source_topic_name: explained.sourceTopicName,
-    mirror_topic_name: explained.mirrorTopicName,
-    mirrored: explained.mirrored,
-    conclusion: explained.conclusion,
-    conditions: explained.conditions.map(condition => ({ ...condition })),
-  }
-}
+const explanationData = (explained: TopicExplanation, self: string): MirrorExplanation =>
+  fromView(MirrorExplanation, { ...explained, ...resource('KafkaMirrorExplanation', self) })

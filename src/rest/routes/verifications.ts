@@ -1,8 +1,10 @@
 /** Verify: comparisons of mirrors with their sources, begun, watched and cancelled. */
+
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { VerificationView, VerifiedPartitionView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, isAllowed, type RestApp, type RestContext } from '../context.ts'
 import { EventStream } from '../event-stream.ts'
+import { fromView, resource } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { commonErrors, LinkParams, listOf } from '../schemas/envelope.ts'
@@ -120,28 +122,17 @@ function cancelRoute(app: RestApp, context: RestContext): void {
 function verificationData(view: VerificationView, base: string): VerificationData {
   const partitions = view.topics.flatMap(topic => topic.partitions)
   const sum = (of: (partition: VerifiedPartitionView) => number) => partitions.reduce((all, one) => all + of(one), 0)
-  return {
-    kind: 'KafkaMirrorVerification',
-    metadata: { self: `${base}/links/${view.linkName}/verifications/${view.id}`, resource_name: null },
-    link_name: view.linkName,
-    verification_id: view.id,
-    state: view.state,
-    outcome: view.outcome,
-    start_time_ms: view.startTimeMs,
-    end_time_ms: view.endTimeMs,
-    total_offsets: sum(({ fromOffset, toOffset }) => (toOffset ?? 0) - (fromOffset ?? 0)),
-    done_offsets: sum(({ fromOffset, nextOffset }) => (nextOffset ?? 0) - (fromOffset ?? 0)),
-    compared_bytes: sum(({ comparedBytes }) => comparedBytes),
-    compared_batches: sum(({ comparedBatches }) => comparedBatches),
-    compared_records: sum(({ comparedRecords }) => comparedRecords),
-    topics: view.topics.map(topic => ({
-      mirror_topic_name: topic.mirrorTopicName,
-      source_topic_name: topic.sourceTopicName,
-      error_code: topic.errorCode,
-      error_message: topic.errorMessage,
-      partitions: topic.partitions.map(partitionData),
-    })),
-  }
+  return fromView(VerificationData, {
+    ...view,
+    ...resource('KafkaMirrorVerification', `${base}/links/${view.linkName}/verifications/${view.id}`),
+    verificationId: view.id,
+    totalOffsets: sum(({ fromOffset, toOffset }) => (toOffset ?? 0) - (fromOffset ?? 0)),
+    doneOffsets: sum(({ fromOffset, nextOffset }) => (nextOffset ?? 0) - (fromOffset ?? 0)),
+    comparedBytes: sum(({ comparedBytes }) => comparedBytes),
+    comparedBatches: sum(({ comparedBatches }) => comparedBatches),
+    comparedRecords: sum(({ comparedRecords }) => comparedRecords),
+    topics: view.topics.map(topic => ({ ...topic, partitions: topic.partitions.map(withNamedRanges) })),
+  })
 }
 
 /** Figures of all, but by name only partitions that are at work or have something to tell. */
@@ -154,19 +145,7 @@ function progressData(data: VerificationData): VerificationData {
   return { ...data, topics: topics.filter(topic => topic.error_code !== null || topic.partitions.length > 0) }
 }
 
-const partitionData = (partition: VerifiedPartitionView) => ({
-  partition: partition.partition,
-  state: partition.state,
-  method: partition.method,
-  from_offset: partition.fromOffset,
-  to_offset: partition.toOffset,
-  next_offset: partition.nextOffset,
-  compared_bytes: partition.comparedBytes,
-  compared_batches: partition.comparedBatches,
-  compared_records: partition.comparedRecords,
-  records_only_at_source: partition.recordsOnlyAtSource,
-  records_only_at_mirror: partition.recordsOnlyAtMirror,
-  difference: partition.difference,
-  not_compared: partition.notCompared.map(({ from, to, reason }) => ({ from_offset: from, to_offset: to, reason })),
-  message: partition.message,
+const withNamedRanges = (partition: VerifiedPartitionView) => ({
+  ...partition,
+  notCompared: partition.notCompared.map(({ from, to, reason }) => ({ fromOffset: from, toOffset: to, reason })),
 })

@@ -2,7 +2,7 @@
 import { type Static, Type } from 'typebox'
 import { nullable } from './envelope.ts'
 
-const CatchUp = Type.Object({
+export const CatchUp = Type.Object({
   state: Type.Enum(['ESTIMATING', 'CATCHING_UP', 'NOT_SHRINKING', 'STALLED']),
   /** The sum over all partitions. */
   lag: Type.Integer(),
@@ -17,7 +17,7 @@ const CatchUp = Type.Object({
 })
 export type CatchUp = Static<typeof CatchUp>
 
-const LagSample = Type.Object({
+export const LagSample = Type.Object({
   time_ms: Type.Integer(),
   /** A mirror's total lag, or a link's largest partition lag. */
   lag: nullable(Type.Integer()),

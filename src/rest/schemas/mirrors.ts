@@ -156,7 +156,7 @@ export const MirrorStateChange = item('KafkaMirrorStateChange', {
 export const MirrorStateChangeList = list('KafkaMirrorStateChangeList', MirrorStateChange)
 export type MirrorStateChangeList = Static<typeof MirrorStateChangeList>
 
-const AlterMirrorsData = Type.Object({
+export const AlterMirrorsData = Type.Object({
   kind: Type.Literal('AlterMirrorsData'),
   metadata: Type.Object({ self: Type.String(), resource_name: nullable(Type.String()) }),
   mirror_topic_name: Type.String(),
