@@ -43,6 +43,13 @@ interface Site {
   readonly topic: string
 }
 
+const placement = ({ cluster, topic }: Site) => partitionsAt(cluster.node(1).address, topic)
+
+const allInSync = (site: Site): Promise<void> =>
+  eventually(async () => {
+    for (const { isr, replicas } of await placement(site)) strictEqual(isr.length, replicas.length)
+  }, LONG)
+
 const opened = new Opened()
 try {
   console.log(`${JSON.stringify(values)}, load average ${loadavg()[0]?.toFixed(1)}`)
@@ -112,13 +119,6 @@ async function largestLogs<T>({ nodes }: Site, work: () => Promise<T>): Promise<
   const result = await work().finally(() => clearInterval(timer))
   return [peak, result]
 }
-
-const placement = ({ cluster, topic }: Site) => partitionsAt(cluster.node(1).address, topic)
-
-const allInSync = (site: Site): Promise<void> =>
-  eventually(async () => {
-    for (const { isr, replicas } of await placement(site)) strictEqual(isr.length, replicas.length)
-  }, LONG)
 
 /** Resolves to the seconds from the start of the process. */
 async function replaceNode(site: Site): Promise<number> {
