@@ -1,8 +1,8 @@
 /** Validates the configs that would replace those of a write fence, and remembers the results. */
 
-import { abortable } from '../core/abort.ts'
 import type { Clock } from '../core/clock.ts'
 import { durationText } from '../core/duration-text.ts'
+import { within } from '../core/time-limit.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type { RefusedConfig, ReleaseCheck, ReleaseChecks } from '../link/ports/index.ts'
 import type { ConfigChanges } from './accepted-configs.ts'
@@ -49,11 +49,8 @@ export class ReleaseValidator implements ReleaseChecks {
     const isCurrent =
       known?.input === input && clock.monotonicMs() < Math.min(known.expiresMs, known.endedMs + maxAgeMs)
     const { result } = isCurrent ? known : this.#validate(topicId, input, { target, changes })
-    const silence = new AbortController()
-    const timer = clock.after(WAIT_MS, () =>
-      silence.abort(new Error(`the destination's controller has not validated them within ${durationText(WAIT_MS)}`)),
-    )
-    return await abortable(result, silence.signal).finally(() => timer.cancel())
+    const silence = (): string => `the destination's controller has not validated them within ${durationText(WAIT_MS)}`
+    return await within(result, clock, WAIT_MS, silence)
   }
 
   refused(topicId: Uuid): readonly RefusedConfig[] {

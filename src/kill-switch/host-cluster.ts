@@ -16,9 +16,10 @@ import { keyOf } from '../client/properties/client-properties.ts'
 import { clientSchema } from '../client/properties/parse-client-properties.ts'
 import { perBroker } from '../client/shared-requests.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
-import { sleep, systemClock } from '../core/clock.ts'
+import { systemClock } from '../core/clock.ts'
 import { silentLogger } from '../core/logger.ts'
 import { isTransientSourceError, SourceError } from '../core/source-error.ts'
+import { retryUntil } from '../core/time-limit.ts'
 import { linkSchema } from '../link/config/link-schema.ts'
 import type { CallableApi } from '../network/broker-connection.ts'
 import { ErrorCode, errorName, errorOf } from '../protocol/errors.ts'
@@ -156,16 +157,11 @@ export class HostCluster {
 
   /** Repeats `work` after transient errors, for up to `default.api.timeout.ms`. */
   async retrying<T>(work: () => Promise<T>): Promise<T> {
-    const deadlineMs = systemClock.monotonicMs() + this.kafka.options.settings.apiTimeoutMs
-    for (;;) {
-      try {
-        return await work()
-      } catch (error) {
-        const isTransient = isTransientSourceError(error)
-        if (!isTransient || systemClock.monotonicMs() >= deadlineMs) throw error
-        await sleep(systemClock, RETRY_BACKOFF_MS)
-      }
-    }
+    const untilMs = systemClock.monotonicMs() + this.kafka.options.settings.apiTimeoutMs
+    return await retryUntil(
+      { clock: systemClock, untilMs, delay: RETRY_BACKOFF_MS, when: isTransientSourceError },
+      work,
+    )
   }
 
   close(): Promise<void> {

@@ -1,7 +1,6 @@
 /** The link engine: replays the state topic, runs operations and serves views. The node creates it for REST. */
 
 import type { Clock } from '../core/clock.ts'
-import type { Finding } from '../core/findings.ts'
 import type { Logger } from '../core/logger.ts'
 import type { MirrorAction } from '../core/mirror-actions.ts'
 import type { Random } from '../core/random.ts'
@@ -19,7 +18,7 @@ import { adoptGroup } from './operations/links/adopt-group.ts'
 import { adoptPeerId } from './operations/links/adopt-peer-id.ts'
 import { alterLinkConfigs } from './operations/links/alter-link-configs.ts'
 import { preflightLink } from './operations/links/check-link.ts'
-import { type CreateLinkOptions, createLink } from './operations/links/create-link.ts'
+import { createLink } from './operations/links/create-link.ts'
 import { deleteLink } from './operations/links/delete-link.ts'
 import { checkDefinition, definitionOf } from './operations/links/link-definition.ts'
 import { moveGroup } from './operations/links/move-group.ts'
@@ -89,6 +88,17 @@ export class Engine implements api.LinkEngine {
   readonly forwarding: Forwarder
   /** Serves the calls of a link coordinator on another node. */
   readonly nodeService: NodeService
+  readonly createLink = this.#operation(createLink)
+  readonly preflightLink = this.#operation(preflightLink)
+  readonly checkDefinition = this.#operation(checkDefinition)
+  readonly deleteLink = this.#operation(deleteLink)
+  readonly resetSecretKey = this.#operation(resetSecretKey)
+  readonly adoptGroup = this.#operation(adoptGroup)
+  readonly moveGroup = this.#operation(moveGroup)
+  readonly listGroupOffsets = this.#query(groupOffsetViews)
+  readonly listOwnedAcls = this.#query(ownedAclViews)
+  readonly listWithheldAclChanges = this.#query(withheldAclChangeViews)
+  readonly runTask = this.#query(runTask)
   readonly #coordinatorship: Coordinatorship
   #unsubscribe: (() => void) | undefined
 
@@ -211,14 +221,6 @@ export class Engine implements api.LinkEngine {
     return this.#coordinatorship.isReplayed
   }
 
-  async createLink(request: api.CreateLinkRequest, options: CreateLinkOptions) {
-    return this.#operate(context => createLink(context, request, options))
-  }
-
-  async preflightLink(request: api.CreateLinkRequest): Promise<Finding[]> {
-    return this.#operate(context => preflightLink(context, request))
-  }
-
   listLinks(): api.LinkView[] {
     const context = this.#readable()
     const links = [...this.#desired.links()].sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -240,20 +242,8 @@ export class Engine implements api.LinkEngine {
     return definitionOf(requireLink(context, name).configs, context.secrets)
   }
 
-  async checkDefinition(request: api.DefinitionRequest): ReturnType<typeof checkDefinition> {
-    return this.#operate(context => checkDefinition(context, request))
-  }
-
   async alterLinkConfigs(link: string, changes: readonly api.LinkConfigChange[], options: { validateOnly: boolean }) {
     return this.#operate(context => alterLinkConfigs(context, { link, changes }, options))
-  }
-
-  async deleteLink(name: string, options: { force: boolean; validateOnly: boolean }): Promise<api.DeleteLinkReport> {
-    return this.#operate(context => deleteLink(context, name, options))
-  }
-
-  async resetSecretKey(options: { validateOnly: boolean }): Promise<api.SecretKeyReset> {
-    return this.#operate(context => resetSecretKey(context, options))
   }
 
   async createMirror(
@@ -293,10 +283,6 @@ export class Engine implements api.LinkEngine {
     return options.validateOnly ? rows.map(row => withHealth(this.#context, link, row)) : rows
   }
 
-  listGroupOffsets(link: string): api.GroupOffsetView[] {
-    return groupOffsetViews(this.#readable(), link)
-  }
-
   async checkGroupOffsets(link: string): Promise<void> {
     const context = this.#readable()
     await checkGroupOffsets(context, requireLink(context, link).linkId)
@@ -306,29 +292,9 @@ export class Engine implements api.LinkEngine {
     return await resumedGroups(this.#readable(), link)
   }
 
-  async adoptGroup(link: string, group: string): Promise<number> {
-    return this.#operate(context => adoptGroup(context, link, group))
-  }
-
-  async moveGroup(link: string, group: string): Promise<api.MovedGroup> {
-    return this.#operate(context => moveGroup(context, link, group))
-  }
-
-  listOwnedAcls(link: string): api.OwnedAclView[] {
-    return ownedAclViews(this.#readable(), link)
-  }
-
-  listWithheldAclChanges(link: string): api.WithheldAclChangeView[] | undefined {
-    return withheldAclChangeViews(this.#readable(), link)
-  }
-
   listSubjects(link: string): readonly api.SubjectView[] {
     const context = this.#readable()
     return context.runtime(requireLink(context, link).linkId)?.schemas.status.subjects ?? []
-  }
-
-  runTask(link: string, name: string): void {
-    runTask(this.#readable(), link, name)
   }
 
   /** The write gate calls this for every write, so it reads only from memory. */
@@ -343,6 +309,16 @@ export class Engine implements api.LinkEngine {
   #lagsOf(id: MirrorId): readonly api.MirrorLagView[] {
     const record = this.#desired.mirror(id.linkId, id.mirrorTopic)
     return record ? lagViews(this.#context, record) : []
+  }
+
+  #query<Args extends unknown[], T>(read: (context: OperationContext, ...args: Args) => T): (...args: Args) => T {
+    return (...args) => read(this.#readable(), ...args)
+  }
+
+  #operation<Args extends unknown[], T>(
+    run: (context: OperationContext, ...args: Args) => Promise<T>,
+  ): (...args: Args) => Promise<T> {
+    return (...args) => this.#operate(context => run(context, ...args))
   }
 
   #readable(): OperationContext {

@@ -1,9 +1,11 @@
 /** The source's end of a tunnel on one node: keeps a control connection to every node of the destination. */
+
 import { setMaxListeners } from 'node:events'
 import { SourceSecurity } from '../client/security/source-security.ts'
 import { mostInformative, sourceErrorOf } from '../client/source-error-of.ts'
 import { Backoff } from '../core/backoff.ts'
 import { sleep } from '../core/clock.ts'
+import { retryUntil } from '../core/time-limit.ts'
 import { type OutboundSettings, SourceError, type Tunnel, type TunnelOwner } from '../link/ports/index.ts'
 import type { DestinationStatus } from './control-channel.ts'
 import { DestinationNode, type NodeOptions } from './destination-node.ts'
@@ -133,17 +135,10 @@ export async function checkOutbound(settings: OutboundSettings, environment: Loc
 
 /** Repeats `connect`, up to the connection timeout, while a node may not have read the destination's link yet. */
 async function onceLinkIsKnown<T>(connect: () => Promise<T>, { settings, clock, signal }: NodeOptions): Promise<T> {
-  const deadlineMs = clock.monotonicMs() + settings.remote.connectTimeoutMs
-  for (;;) {
-    try {
-      return await connect()
-    } catch (error) {
-      // The error of several bootstrap servers has the most telling one as its cause.
-      const mayAppear = [error, (error as Error).cause].some(one => one instanceof LinkNotKnownYet)
-      if (!mayAppear || clock.monotonicMs() >= deadlineMs) throw error
-      await sleep(clock, ROUND_MS.initialMs, signal)
-    }
-  }
+  const untilMs = clock.monotonicMs() + settings.remote.connectTimeoutMs
+  // The error of several bootstrap servers has the most telling one as its cause.
+  const when = (error: unknown): boolean => [error, (error as Error).cause].some(one => one instanceof LinkNotKnownYet)
+  return await retryUntil({ clock, untilMs, delay: ROUND_MS.initialMs, when, signal }, connect)
 }
 
 function nodeOptions(settings: OutboundSettings, environment: LocalEnvironment, signal: AbortSignal): NodeOptions {

@@ -5,12 +5,12 @@
  */
 
 import type { BrokerClient } from '../../client/broker-client.ts'
-import { abortable } from '../../core/abort.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { type Clock, sharedSleep } from '../../core/clock.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
+import { within } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { HandOverCompletion, HandOverPreview } from '../../link/ports/index.ts'
 import type { ClusterCommands, Reassignment } from '../../metadata/cluster-commands.ts'
@@ -259,15 +259,11 @@ export class TopicHandOver {
     if (known && known.untilMs > nowMs) return known.count
     const brokers = [...new Set(this.#standings(topic, { replicas: [] }).flatMap(({ inSync }) => inSync))]
     if (brokers.length === 0) return 1
-    const silence = new AbortController()
-    const timer = clock.after(CONFIG_WAIT_MS, () =>
-      silence.abort(
-        new Error(`no response from broker ${brokers.join(', ')} of this cluster in ${durationText(CONFIG_WAIT_MS)}`),
-      ),
-    )
+    const silence = (): string =>
+      `no response from broker ${brokers.join(', ')} of this cluster in ${durationText(CONFIG_WAIT_MS)}`
     try {
       const first = Promise.any(brokers.map(id => client.topicConfig(id, topic.name, MIN_ISR)))
-      const value = await abortable(first, silence.signal)
+      const value = await within(first, clock, CONFIG_WAIT_MS, silence)
       const count = Math.max(1, Number(value ?? 1))
       this.#minInSync.set(topic.id, { count, untilMs: nowMs + REMEMBERED_MS })
       return count
@@ -276,8 +272,6 @@ export class TopicHandOver {
       if (action !== 'failover') throw first
       onUnknown?.(messageOf(first))
       return 1
-    } finally {
-      timer.cancel()
     }
   }
 

@@ -3,9 +3,9 @@ import type { Clock, Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { Suspensions } from '../../core/suspensions.ts'
+import { withDeadline } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ClusterNodes, PartitionReport, RecentWriters } from '../api/node-api.ts'
-import { withDeadline } from '../state/deadline.ts'
 import { boundedLagMs } from './partition/lag-clock.ts'
 
 export interface NodeReportsOptions {

@@ -2,11 +2,10 @@
 
 import type { BrokerConfigs, ConfigDefaults } from '../../broker/joined/joined-cluster.ts'
 import type { Connection } from '../../client/shared-requests.ts'
-import { abortable } from '../../core/abort.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
-import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
+import { within } from '../../core/time-limit.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import { type BrokerImage, ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
 import { topicConfigs } from '../../metadata/topic-configs.ts'
@@ -131,17 +130,9 @@ export class BrokerDefaults implements BrokerConfigs {
 
   async #request<T>(brokerId: number, send: (connection: Connection) => Promise<T>): Promise<T> {
     const { connections, clock } = this.#options
-    const deadline = new AbortController()
-    const timer = clock.after(REQUEST_MS, () =>
-      deadline.abort(new Error(`no response within ${durationText(REQUEST_MS)}`)),
-    )
-    try {
-      return await abortable(connections.to(brokerId).then(send), deadline.signal)
-    } catch (error) {
+    return await within(connections.to(brokerId).then(send), clock, REQUEST_MS).catch(error => {
       this.#failedId = brokerId
       throw error
-    } finally {
-      timer.cancel()
-    }
+    })
   }
 }

@@ -2,6 +2,7 @@
  * Everything of a joined node that talks to the controllers: observer, membership with its heartbeats, commands; made
  * at start.
  */
+
 import { ActiveController } from '../../controller/joined/active-controller.ts'
 import type { BrokerIncarnation } from '../../controller/joined/broker-incarnation.ts'
 import { ClusterMembership } from '../../controller/joined/cluster-membership.ts'
@@ -12,10 +13,11 @@ import { JoinedController } from '../../controller/joined/joined-controller.ts'
 import { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
 import { quorumConnections } from '../../controller/joined/quorum-connection.ts'
 import { Backoff } from '../../core/backoff.ts'
-import { type Clock, sleep } from '../../core/clock.ts'
-import { OperationalError } from '../../core/errors.ts'
+import type { Clock } from '../../core/clock.ts'
+import { messageOf, OperationalError } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { systemRandom } from '../../core/random.ts'
+import { retryUntil } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { type NodeSettings, numberOf } from '../settings.ts'
 import type { Startup } from '../startup.ts'
@@ -114,15 +116,9 @@ async function reachController(
   of: { readonly clock: Clock; readonly logger: Logger; readonly giveUpMs: number; readonly backoff: Backoff },
 ): Promise<void> {
   const { clock, logger, giveUpMs, backoff } = of
-  const deadline = clock.monotonicMs() + giveUpMs
-  for (;;) {
-    try {
-      return await controllerRequests.reach()
-    } catch (error) {
-      const passes = error instanceof OperationalError && error.retriable
-      if (!passes || clock.monotonicMs() > deadline) throw error
-      logger.warn('waiting for the controllers of the cluster', { reason: error.message })
-    }
-    await sleep(clock, backoff.nextMs())
-  }
+  const when = (error: unknown): boolean => error instanceof OperationalError && error.retriable
+  const onRetry = (error: unknown): void =>
+    logger.warn('waiting for the controllers of the cluster', { reason: messageOf(error) })
+  const untilMs = clock.monotonicMs() + giveUpMs
+  await retryUntil({ clock, untilMs, delay: backoff, when, onRetry }, () => controllerRequests.reach())
 }

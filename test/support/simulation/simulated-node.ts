@@ -1,12 +1,12 @@
 /** One incarnation of a node: its engine, and the ports through which that reaches the simulated world. */
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { silentLogger } from '../../../src/core/logger.ts'
+import { withDeadline } from '../../../src/core/time-limit.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
 import { type ClusterNodes, type NodeEngine, NodeUnreachable } from '../../../src/link/api/node-api.ts'
 import { Engine } from '../../../src/link/engine.ts'
 import { FakeMirrorLog, type FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { DestinationAdapter } from '../../../src/link/ports/index.ts'
-import { withDeadline } from '../../../src/link/state/deadline.ts'
 import { FencedProcess, SimulatedProcess } from './simulated-process.ts'
 import { simulatedSources } from './simulated-source.ts'
 import { type InternalTopic, type LogReader, SharedStateLog, SimulatedStateLog } from './simulated-state-log.ts'

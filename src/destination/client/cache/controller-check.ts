@@ -6,8 +6,8 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { alterTopicConfigs } from '../../../client/topic-requests.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { within } from '../../../core/time-limit.ts'
 import { clientStateTopicName } from '../members/names.ts'
-import { within } from '../members/time-limit.ts'
 import { NO_CONTROLLER, sendToController } from './admin-requests.ts'
 
 const WAIT_MS = 5000

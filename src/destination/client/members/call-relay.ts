@@ -4,13 +4,13 @@
  */
 import { Batcher } from '../../../core/batcher.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { within } from '../../../core/time-limit.ts'
 import { randomUuid } from '../../../core/uuid.ts'
 import { StoredValues } from '../stored-values.ts'
 import type { Environment } from './environment.ts'
 import type { Relay, RelayedCall, Store } from './members.ts'
 import type { NodeGroup } from './node-group.ts'
 import type { StateReplica } from './state-replica.ts'
-import { within } from './time-limit.ts'
 
 export interface CallRelayOptions extends Environment {
   readonly group: Pick<NodeGroup, 'nodeId' | 'assignment' | 'changes'>

@@ -1,11 +1,11 @@
 /** A dedicated connection to the coordinator of a group or a transactional id. Calls must not overlap. */
 import { findCoordinators } from '../../../client/group-requests.ts'
+import { within } from '../../../core/time-limit.ts'
 import type { NeededPermission } from '../../../metadata/missing-permission.ts'
 import type { BrokerConnection, CallableApi } from '../../../network/broker-connection.ts'
 import type { Environment } from './environment.ts'
 import { type MemberNames, memberNames } from './names.ts'
 import { checkCode, Refused } from './refusals.ts'
-import { within } from './time-limit.ts'
 
 export type CoordinatorPermission = NeededPermission & { readonly name: string }
 

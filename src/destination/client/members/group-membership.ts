@@ -1,5 +1,6 @@
 /** Derives this node's partitions and its lease from its session in the group and from the roster. */
 import { messageOf } from '../../../core/errors.ts'
+import { within } from '../../../core/time-limit.ts'
 import { randomUuid, type Uuid } from '../../../core/uuid.ts'
 import { type GroupNode, ownerAmong } from './assignment.ts'
 import { Listeners } from './listeners.ts'
@@ -7,7 +8,6 @@ import type { Drain, Membership, Store, Tenure } from './members.ts'
 import { awaitPredecessor, type PredecessorOptions } from './predecessor.ts'
 import { Refused } from './refusals.ts'
 import { type Roster, RosterWriter, type RosterWriterOptions, recordDeparture, rosterIn } from './roster.ts'
-import { within } from './time-limit.ts'
 
 export interface GroupMembershipOptions extends RosterWriterOptions, PredecessorOptions {
   readonly store: Store

@@ -8,6 +8,7 @@ import { Backoff } from '../../../core/backoff.ts'
 import { sleep, type Timer } from '../../../core/clock.ts'
 import { Deadline } from '../../../core/deadline.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { within } from '../../../core/time-limit.ts'
 import { randomUuid } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { JoinGroupApi, type JoinGroupResponse } from '../../../protocol/messages/11-join-group.ts'
@@ -28,7 +29,6 @@ import { CoordinatorConnection, type CoordinatorPermission, groupPermission } fr
 import type { Environment } from './environment.ts'
 import { Listeners } from './listeners.ts'
 import { checkCode, Refused } from './refusals.ts'
-import { within } from './time-limit.ts'
 
 export interface NodeGroupOptions extends Environment {
   readonly nodeId: number

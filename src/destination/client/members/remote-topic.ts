@@ -1,9 +1,10 @@
 /** An internal topic of Lockstep in a cluster that this node reaches only as a client. */
+
 import { describeConfigs } from '../../../client/cluster-requests.ts'
 import type { TopicResult } from '../../../client/metadata-request.ts'
 import { createTopics } from '../../../client/topic-requests.ts'
 import { Backoff } from '../../../core/backoff.ts'
-import { sleep } from '../../../core/clock.ts'
+import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import { isRefusal, missingPermission } from '../../../metadata/missing-permission.ts'
@@ -74,16 +75,13 @@ export class RemoteTopic implements InternalTopic {
   async retrying<T>(request: () => Promise<T>): Promise<T> {
     const { client, clock, random } = this.#options
     const backoff = new Backoff({ initialMs: 50, maxMs: 1000, random })
-    const deadlineMs = clock.monotonicMs() + RETRY_DEADLINE_MS
-    for (;;) {
-      try {
-        if (backoff.attempts > 0) await this.refresh()
-        return await request()
-      } catch (error) {
-        if (error instanceof Refused || client.pool.signal.aborted || clock.monotonicMs() >= deadlineMs) throw error
-        await sleep(clock, backoff.nextMs(), client.pool.signal)
-      }
-    }
+    const { signal } = client.pool
+    const when = (error: unknown): boolean => !(error instanceof Refused || signal.aborted)
+    const untilMs = clock.monotonicMs() + RETRY_DEADLINE_MS
+    return await retryUntil({ clock, untilMs, delay: backoff, when, signal }, async () => {
+      if (backoff.attempts > 0) await this.refresh()
+      return await request()
+    })
   }
 
   async #describe(): Promise<TopicResult | undefined> {

@@ -5,6 +5,7 @@
 
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverRecord, SourceBlock, UnblockRequest, UnblockResult } from '../../api/cutover-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -16,7 +17,6 @@ import {
   requireLink,
   requireRunning,
 } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import { blockedTopicsOf, isInProgress, lateBlocksOf, withoutBlocks } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { cutoverQueue } from './cutover-link.ts'

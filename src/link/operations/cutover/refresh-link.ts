@@ -1,10 +1,10 @@
 /** Brings what a link knows up to date, so that the readiness report does not fail for a fault that has ended. */
 
 import type { Clock } from '../../../core/clock.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { GroupOffsetView, MirrorView } from '../../api/engine-api.ts'
 import { listedTasks, type TaskName } from '../../api/task-rows.ts'
 import type { LinkRuntime } from '../../runtime/link-runtime.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import { UNSYNCABLE } from './readiness.ts'
 
 const TIMEOUT_MS = 5000

@@ -4,11 +4,11 @@
  */
 
 import { messageOf } from '../../../core/errors.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { CutoverGroupView } from '../../api/cutover-status-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'

@@ -1,11 +1,11 @@
 /** For the dry runs of a link: the mirrors that auto-creation would add, and those that it cannot. */
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import { autoCreateConditions, type Condition, isBlocker } from '../../remote/topics/topic-conditions.ts'
 import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-facts.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import { healthyLink } from '../../state/link-health.ts'
 import { planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
 import { type PlannedLinkContext, type PlannedLinkSource, withPlannedLink } from './planned-link.ts'

@@ -2,12 +2,12 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
+import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { retryUntil } from '../../state/deadline.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { type GroupComparison, type GroupsBehind, groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { rewindReason } from '../../tasks/groups/plan-group.ts'

@@ -5,6 +5,7 @@
 import { RE2JS } from 're2js'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { MirrorSelection } from '../../api/engine-api.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import type { SourceTopic } from '../../ports/index.ts'
@@ -12,7 +13,6 @@ import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import { autoCreateConditions, type ConditionName, isBlocker } from '../../remote/topics/topic-conditions.ts'
 import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-facts.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime'>

@@ -1,8 +1,8 @@
 /** Checks, before they are listed, that this cluster still holds the SYNCED offsets. It commits nothing. */
 
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
 import { groupKinds, kindOf } from '../../tasks/groups/group-kinds.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'

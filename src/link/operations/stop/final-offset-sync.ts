@@ -3,12 +3,12 @@
  * fails the failover and does not wait for a periodic round, which may be stuck on a dead source.
  */
 import { messageOf } from '../../../core/errors.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
 import { takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { SourceError } from '../../ports/index.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

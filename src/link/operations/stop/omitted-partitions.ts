@@ -2,11 +2,12 @@
  * Finds what the lag of a failover omits: source partitions that the mirror has not created, and whatever a source that
  * does not respond has received since its last response.
  */
+
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { queryTopics } from '../../tasks/query-topics.ts'

@@ -3,11 +3,11 @@
  * the failover, and never waits for a mirror to catch up.
  */
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { REWIND_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import type { StoredCommit, WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord, RecoveryChoice } from '../../state/records/mirror-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'

@@ -1,11 +1,11 @@
 /** Reports the recovery point of a failover or its dry run: what each group repeats, and what may be lost. */
 import { listed } from '../../../core/listed.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
 import { PROGRESS_KEY, progressTopicHint, REWIND_KEY } from '../../config/recovery-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import { rewindTarget } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'

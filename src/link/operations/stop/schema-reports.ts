@@ -1,8 +1,9 @@
 /** What a promote or failover reports of the link's schemas. */
+
+import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { withDeadline } from '../../state/deadline.ts'
 import type { RowReport } from './mirror-positions.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'runtime' | 'clock'>

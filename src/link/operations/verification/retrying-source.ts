@@ -1,7 +1,10 @@
 /** Sends a verification's requests to the source, and retries transient errors until a deadline. */
+
 import { Backoff } from '../../../core/backoff.ts'
-import { type Clock, sleep } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/clock.ts'
+import { messageOf } from '../../../core/errors.ts'
 import type { Random } from '../../../core/random.ts'
+import { type RetryPolicy, retryUntil } from '../../../core/time-limit.ts'
 import { type SourceCluster, SourceError, type SourceFailure } from '../../ports/index.ts'
 
 export interface RetryingSourceOptions {
@@ -34,23 +37,21 @@ export class RetryingSource {
   /** Rejects with a permanent SourceError, the last error after `retryTimeoutMs`, or the signal's reason. */
   async query<T>(query: (source: SourceCluster, signal: AbortSignal) => Promise<T>): Promise<T> {
     const { source, retryTimeoutMs, waiting, signal, clock, random } = this.#options
-    const backoff = new Backoff({ initialMs: 200, maxMs: 5000, random })
-    const sinceMs = clock.monotonicMs()
-    for (;;) {
-      signal.throwIfAborted()
-      try {
-        const present = source()
-        if (!present) throw new SourceError('retriable', 'the link is not connected to its source')
-        const response = await query(present, signal)
-        waiting(undefined)
-        return response
-      } catch (error) {
-        signal.throwIfAborted()
-        const isWorthTrying = error instanceof SourceError && !lasting.has(error.failure)
-        if (!isWorthTrying || clock.monotonicMs() - sinceMs >= retryTimeoutMs) throw error
-        waiting(`waiting for the source: ${error.message}`)
-      }
-      await sleep(clock, backoff.nextMs(), signal)
+    const policy: RetryPolicy = {
+      clock,
+      untilMs: clock.monotonicMs() + retryTimeoutMs,
+      delay: new Backoff({ initialMs: 200, maxMs: 5000, random }),
+      when: error => !signal.aborted && error instanceof SourceError && !lasting.has(error.failure),
+      onRetry: error => waiting(`waiting for the source: ${messageOf(error)}`),
+      signal,
     }
+    const response = await retryUntil(policy, async () => {
+      signal.throwIfAborted()
+      const present = source()
+      if (!present) throw new SourceError('retriable', 'the link is not connected to its source')
+      return await query(present, signal)
+    }).catch(error => Promise.reject(signal.aborted ? signal.reason : error))
+    waiting(undefined)
+    return response
   }
 }

@@ -5,12 +5,12 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import { isBeingRepaired } from '../../mirror/partition/foreign-records.ts'
 import type { GroupOffset } from '../../ports/index.ts'
-import { retryUntil } from '../../state/deadline.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'

@@ -1,6 +1,8 @@
 /** Repeats a step of `--check` while a new topic or coordinator is not ready. */
+
 import { BrokerError } from '../../../client/broker-error.ts'
-import { type Clock, sleep } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/clock.ts'
+import { retryUntil } from '../../../core/time-limit.ts'
 import { isFatal, isRefused } from '../../../destination/client/append/write-failures.ts'
 import { errorOf } from '../../../protocol/errors.ts'
 
@@ -10,14 +12,8 @@ const RETRY_MS = 100
 const isFinal = (error: unknown): boolean =>
   isFatal(error) || isRefused(error) || (error instanceof BrokerError && !errorOf(error.errorCode)?.retriable)
 
-export async function retrying<T>(clock: Clock, step: () => Promise<T>): Promise<T> {
-  const deadlineMs = clock.monotonicMs() + TIMEOUT_MS
-  for (;;) {
-    try {
-      return await step()
-    } catch (error) {
-      if (isFinal(error) || clock.monotonicMs() >= deadlineMs) throw error
-      await sleep(clock, RETRY_MS)
-    }
-  }
-}
+export const retrying = <T>(clock: Clock, step: () => Promise<T>): Promise<T> =>
+  retryUntil(
+    { clock, untilMs: clock.monotonicMs() + TIMEOUT_MS, delay: RETRY_MS, when: error => !isFinal(error) },
+    step,
+  )
