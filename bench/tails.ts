@@ -2,7 +2,9 @@
  * Compares joined nodes that keep only a tail with nodes that keep a full copy: the rate of the first copy, the time
  * until an empty standby is in sync, and the rate at which a broker gets a new replica.
  *
- * `npm run bench:tails -- [--megabytes 10000] [--limit MEGABYTES] [--partitions N] [--only tail|full]`
+ * `npm run bench:tails -- [--megabytes 10000] [--limit MEGABYTES] [--partitions N] [--only tail|full] [--copies N]`
+ *
+ * `--copies` measures only the first copy, in so many pairs with alternating order.
  *
  * It needs six times the mirror's size on disk.
  */
@@ -29,6 +31,7 @@ const { values } = parseArgs({
     limit: { type: 'string', default: '1000' },
     partitions: { type: 'string', default: '8' },
     only: { type: 'string' },
+    copies: { type: 'string' },
   },
 })
 const version = '4.3.1'
@@ -57,9 +60,14 @@ try {
   const client = await opened.add(ClusterClient.connect(source.bootstrap))
   const size = { partitions, recordsPerBatch: 16, bytes: Number(values.megabytes) * 1e6 }
   const backlog = await fillTopic(client, 'large', size)
-  const full = values.only === 'tail' ? undefined : await measure(source, backlog, undefined)
-  const tail = values.only === 'full' ? undefined : await measure(source, backlog, Number(values.limit) * 1e6)
-  if (full && tail) console.log(`tail / full copy: ${(tail / full).toFixed(2)}`)
+  for (let pair = 0; pair < Number(values.copies ?? 1); pair++) {
+    const rates: Record<string, number> = {}
+    for (const kind of pair % 2 === 0 ? ['tail', 'full'] : ['full', 'tail'])
+      if ((values.only ?? kind) === kind)
+        rates[kind] = await measure(source, backlog, kind === 'tail' ? Number(values.limit) * 1e6 : undefined)
+    const { full, tail } = rates
+    if (full && tail) console.log(`tail / full copy: ${(tail / full).toFixed(2)}`)
+  }
 } finally {
   await opened.close()
 }
@@ -85,6 +93,7 @@ async function measure(source: KafkaCluster, backlog: Backlog, limit: number | u
     console.log(
       `  first copy             ${rate.toFixed(0)} MB/s${limit ? `, at most ${(peakBytes / 1e6).toFixed(0)} MB on a node` : ''}`,
     )
+    if (values.copies !== undefined) return rate
     console.log(`  empty node in sync     ${(await replaceNode(site)).toFixed(1)} s`)
     const [peakMib, throughNode] = await peakWhile(nodes[0].pid, () => addReplicas(site))
     console.log(`  new replica from node  ${throughNode.toFixed(0)} MB/s, node RSS ${peakMib} MiB`)

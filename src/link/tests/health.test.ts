@@ -90,6 +90,19 @@ test('a mirror whose brokers are all in sync is healthy, with one, two or three 
   await fixture.engine.stop()
 })
 
+test('a mirror that has halted leaves the lag of the active ones known', async () => {
+  const { fixture, mirror, link, advance, idle } = await mirroring()
+  equal(link().activeLag, undefined)
+  fixture.source.addTopic('clicks', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('clicks'))
+  await fixture.mirrorAll()
+  await fixture.engine.alterMirrors('west', 'pause', { selection: { pattern: 'clicks' }, validateOnly: false })
+  await advance(600_000)
+  await idle(0)
+  deepEqual([mirror('clicks').status, link().activeLag], ['PAUSED', { lagMax: 0, lagMsMax: 0 }])
+  await fixture.engine.stop()
+})
+
 test('under load the brokers are always one fetch behind, and the mirror stays healthy', async () => {
   const { fixture, brokers, source, produce, health, mirror, advance, idle } = await mirroring()
   await idle(3_600_000)

@@ -179,6 +179,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       deepStrictEqual((await here.produce(topic, write)).first, { 0: 17 })
       const reason = await waitForStatus(topic, 'FAILED')
       match(reason, /\b1[78]\b/)
+      strictEqual((await link().describe(topic)).mirror_topic_error, 'FOREIGN_WRITE')
       await there.produce(topic, { generate: { count: 5 } })
       await there.produce('deleted-before', { generate: { count: 5 } })
       await assertMirrored('deleted-before')
