@@ -47,7 +47,9 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
     Promise.reject(new UsageError(`--directory: ${messageOf(error)}`)),
   )
   if (earlier.length > 0 && !options.force)
-    throw new UsageError(`${directory} has an earlier plan. Add --force to replace it, or choose another --directory`)
+    throw new UsageError(
+      `${directory} has files of an earlier plan, or with their names: ${earlier.join(', ')}. Add --force to replace them, or choose another --directory`,
+    )
   const progress = (step: string): void => context.terminal.err(`${step}…\n`)
   const made = await withAccess('source', options.sourceBootstrapServer, options.sourceCommandConfig, source => {
     const planned = (destination?: ClusterAccess) => {

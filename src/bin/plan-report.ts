@@ -29,6 +29,10 @@ const clusterData = ({ clusterId, brokers, manager, principal, acls }: ClusterSc
   acls: acls === undefined ? null : acls === 'no authorizer' ? 0 : acls.length,
 })
 
+/** DESCRIBE on the cluster lists all groups. */
+const hidesGroups = ({ grants, source }: Plan): boolean =>
+  source.acls === undefined && grants.source.some(({ resource }) => resource === 'CLUSTER')
+
 /** An unknown value is null. */
 export function planData(plan: Plan): object {
   const { request, source, destination, choice, estimates, applications, findings } = plan
@@ -53,7 +57,9 @@ export function planData(plan: Plan): object {
       transactional: topic.isTransactional ?? null,
       application: owners.get(topic.name) ?? null,
     })),
+    topics_complete: !plan.hidesTopics,
     groups: source.groups?.map(({ groupId }) => groupId).sort() ?? null,
+    groups_complete: source.groups !== undefined && !hidesGroups(plan),
     mode: choice.mode,
     mode_reason: choice.reason,
     nodes: { count: estimates.nodes, memory_bytes: estimates.memoryBytes, disk_bytes: rounded(estimates.diskBytes) },
@@ -74,30 +80,31 @@ function basisOf({ estimates: { copyBytesPerSecond, isLimitedByBuffer, fill }, s
   return (
     `The leaders' log sizes, copied at ${rate} less the write rate.` +
     (fill
-      ? ` Client mode adds ${orUnknown(fill.startOffsets, grouped)} fillers for start offsets, which it deletes, and ${orUnknown(fill.gapOffsets, grouped)} markers for offset gaps${sampled}.`
+      ? ` Client mode adds fillers for start offsets (${orUnknown(fill.startOffsets, grouped)}), which it deletes, and markers for offset gaps (${orUnknown(fill.gapOffsets, grouped)}${sampled}).`
       : '')
   )
 }
 
-function inventoryFacts({ source, estimates, applications, request, grants }: Plan): Facts {
+function inventoryFacts(plan: Plan): Facts {
+  const { source, estimates, applications, request, hidesTopics } = plan
   const { selected, groups, acls } = source
-  const isHidden = (resource: string): boolean => grants.source.some(grant => grant.resource === resource)
   const count = (length: number, mayLack: boolean): string =>
     mayLack ? (length === 0 ? 'unknown' : `at least ${grouped(length)}`) : grouped(length)
-  const some = (names: readonly string[], mayLack = isHidden('TOPIC')): string =>
+  const some = (names: readonly string[], mayLack = hidesTopics): string =>
     count(names.length, mayLack) + (names.length > 0 ? `: ${listed(names, 3)}` : '')
   const where = (test: (topic: TopicInventory) => boolean | undefined): string =>
     some(
       selected.filter(test).map(({ name }) => name),
-      isHidden('TOPIC') || selected.some(topic => test(topic) === undefined),
+      hidesTopics || selected.some(topic => test(topic) === undefined),
     )
   const records = total(selected.map(topic => topic.recordsPerSecond))
   const sum = (value: number | undefined, text: (value: number) => string): string =>
-    value === undefined || (isHidden('TOPIC') && selected.length === 0) ? 'unknown' : text(value)
+    value === undefined || hidesTopics ? 'unknown' : text(value)
   return [
     [
       'Topics',
-      `${count(selected.length, isHidden('TOPIC'))}, with ${sum(total(selected.map(topic => topic.partitions)), grouped)} partitions`,
+      count(selected.length, hidesTopics) +
+        (hidesTopics ? '' : `, with ${counted(total(selected.map(topic => topic.partitions)) ?? 0, 'partition')}`),
     ],
     ['Size', sum(estimates.bytes, bytes => `${byteText(bytes)} per replica`)],
     [
@@ -108,7 +115,7 @@ function inventoryFacts({ source, estimates, applications, request, grants }: Pl
           `${grouped(rate)} records/s and ${orUnknown(estimates.writeBytesPerSecond, byteText)}${estimates.writeBytesPerSecond === undefined ? ' bytes' : ''}/s, observed for ${durationText(request.sampleMs)}`,
       ),
     ],
-    ['Groups', groups ? count(groups.length, isHidden('GROUP') && isHidden('CLUSTER')) : 'unknown'],
+    ['Groups', groups ? count(groups.length, hidesGroups(plan)) : 'unknown'],
     ['ACLs', typeof acls === 'string' ? acls : orUnknown(acls?.length, grouped)],
     ['Compacted', where(topic => topic.isCompacted)],
     ['Transactional', where(topic => topic.isTransactional)],
@@ -138,6 +145,17 @@ function modeFacts(plan: Plan): Facts {
   ]
 }
 
+/** Breaks a command between its words, in a way that a shell accepts. */
+function continued(command: string, columns: number): string {
+  const lines = ['']
+  for (const word of command.match(/(?:'[^']*'|"[^"]*"|\\.|\S)+/g) ?? []) {
+    const last = lines.pop()
+    if (!last) lines.push(word)
+    else lines.push(...(`${last} ${word} \\`.length > columns ? [last, `  ${word}`] : [`${last} ${word}`]))
+  }
+  return lines.join(' \\\n')
+}
+
 export function printPlan({ terminal }: CommandContext, plan: Plan, directory: string): void {
   const heading = (text: string): void => terminal.out(`\n${styled(terminal, 'bold', text)}\n`)
   const place = (scan: ClusterScan | undefined): string =>
@@ -163,9 +181,14 @@ export function printPlan({ terminal }: CommandContext, plan: Plan, directory: s
     if (options.length === 0) continue
     heading(`Missing permissions at the ${side}`)
     const lines = plan[side]?.usesIam ? options : grantCommands(plan, side)
-    for (const line of lines.slice(0, COMMANDS_SHOWN)) terminal.out(`${singleLine(line)}\n`)
+    for (const line of lines.slice(0, COMMANDS_SHOWN))
+      terminal.out(`${continued(singleLine(line), terminal.columns())}\n`)
     if (lines.length > COMMANDS_SHOWN) terminal.out(`… and ${lines.length - COMMANDS_SHOWN} more in grants.sh\n`)
   }
   terminal.out('\n')
-  printText(terminal, `No cluster was changed. Continue with ${join(directory, 'RUNBOOK.md')}.`)
+  const isBlocked = plan.findings.some(({ status }) => status === 'FAILED')
+  const next = isBlocked
+    ? 'Resolve what has FAILED, and plan again with --force'
+    : `Continue with ${join(directory, 'RUNBOOK.md')}`
+  printText(terminal, `No cluster was changed. ${next}.`)
 }

@@ -124,7 +124,8 @@ export function configChanges(
   const derived = more(configs)
   for (const [name, value] of derived) configs.set(name, value)
   const reset = (options.reset ?? []).map(name => ALIASES.get(name) ?? name).filter(name => !derived.has(name))
-  if (configs.size + reset.length === 0) throw new UsageError('specify --config, --config-file or --reset')
+  if (configs.size + reset.length === 0)
+    throw new UsageError('specify what to change, for example with --config or --reset (see --help)')
   const both = reset.find(name => configs.has(name))
   if (both !== undefined) throw new Error(`"${both}" cannot be both set and reset`)
   return { changes: Object.fromEntries([...configs, ...reset.map(name => [name, null])]), origins }

@@ -30,7 +30,9 @@ test('no line but those of events and files is wider than the screen', async () 
   for (const [name, text] of await printed()) {
     if (name === 'events.txt') continue
     // An import prints a file, whose values must not depend on the screen. Its comments and help must fit.
-    const laidOut = name === 'import-mirror-maker.txt' ? text.replace(/^ {6,}(- \S.*|[\w.]+: .*)$/gm, '') : text
+    // The same holds for the properties of a new link.
+    const values = name === 'import-mirror-maker.txt' ? /^ {6,}(- \S.*|[\w.]+: .*)$/gm : /^"[\w.]+"=".*"$/gm
+    const laidOut = text.replace(values, '')
     const narrow = laidOut.split(/^(?=\$ lockstep )/m).filter(part => part.includes('   # 80 columns\n'))
     for (const line of narrow.flatMap(part => part.split('\n').slice(1)).filter(line => !/^[!?]/.test(line)))
       strictEqual(line.length <= 80, true, `${name}: ${line}`)

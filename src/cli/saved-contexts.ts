@@ -53,7 +53,7 @@ async function load(
     saved = { current: typeof current === 'string' ? current : undefined, contexts: new Map(entries) }
   } catch {
     // The parser's own message would quote a password.
-    throw new UsageError(`${path} is damaged, or is not a file of contexts. Repair or delete it`)
+    throw new UsageError(`${path} is damaged, or is not a file of contexts. Check the path, or repair the file`)
   }
   const hasPassword = [...saved.contexts.values()].some(
     ({ password }) => password && !PASSWORD_REFERENCE.test(password),

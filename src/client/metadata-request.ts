@@ -45,7 +45,10 @@ export async function fetchMetadata(
   const topics = names === 'all' ? null : names.map(name => ({ name }))
   const version = connection.versionFor(MetadataApi.key, { min: 4, max: Number.POSITIVE_INFINITY })
   if (version === undefined)
-    throw new SourceError('unsupported-version', `${connection.host}:${connection.port} is older than Kafka 2.1`)
+    throw new SourceError(
+      'unsupported-version',
+      `${connection.host}:${connection.port} is older than Kafka 2.1, or is a controller and not a broker`,
+    )
   const includeTopicAuthorizedOperations = withPermissions && version >= OPERATIONS_VERSION
   const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations }
   const { response } = await connection.send(MetadataApi, request, { version, signal })

@@ -19,7 +19,11 @@ const FILL_MS_MAX = 600_000
 export function joiningBlocker({ manager, brokerConfig, metadataVersion = 0 }: ClusterScan): string | undefined {
   if (manager !== undefined) return `${manager} manages its brokers`
   if (metadataVersion < METADATA_VERSION_MIN) return 'it is not a KRaft cluster of Kafka 3.9 or newer'
-  if (!brokerConfig) return "its brokers' settings are unknown without DESCRIBE_CONFIGS on the cluster"
+  if (!brokerConfig)
+    return (
+      "its brokers' settings are unknown without DESCRIBE_CONFIGS on the cluster. " +
+      "For joined mode, plan with an administrator's file in --destination-command-config"
+    )
   const value = (name: string): string => brokerConfig.get(name)?.value ?? ''
   const protocols = new Map(
     itemsOf(value('listener.security.protocol.map').toUpperCase()).map(item => [item.split(':')[0], item]),
@@ -60,7 +64,7 @@ export function chooseMode(
     return { mode: 'standalone', reason: 'No destination was given, so a node is the destination, with one replica.' }
   const blocker = joiningBlocker(destination)
   if (mode === 'joined' && blocker !== undefined)
-    throw new Error(`no node can join the destination, because ${blocker}. Use --mode client`)
+    throw new Error(`no node can join the destination, because ${blocker}. Otherwise use --mode client`)
   if (mode !== undefined) return { mode, reason: 'You chose it with --mode.' }
   if (blocker !== undefined) return { mode: 'client', reason: `No node can join the destination, because ${blocker}.` }
   const joined = (reason: string): ModeChoice => ({

@@ -1,4 +1,5 @@
 /** Reads both clusters and decides on a plan. It changes neither of them. */
+
 import { hostname } from 'node:os'
 import { messageOf } from '../core/errors.ts'
 import { AclResource } from '../metadata/authorizer.ts'
@@ -11,6 +12,7 @@ import type { PlanRequest } from './plan-request.ts'
 import { type ClusterScan, scanCluster } from './scan/cluster-scan.ts'
 import { deniesAnyTopic, destinationGrants, sourceGrants } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
+import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
 
 const REST_PORT = 8090
 
@@ -24,8 +26,8 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
       throw new Error(`the destination cannot be used: ${messageOf(cause)}`, { cause })
     }))
   const source = await scanSource(request, destination?.clusterId ?? '')
-  const fill = fillOf(source, destination?.brokers.length ?? 1)
-  const choice = chooseMode(request, { source, destination, fillMs: fill.startMs })
+  const brokers = destination?.brokers.length ?? 1
+  const choice = chooseMode(request, { source, destination, fillMs: fillOf(source, brokers).startMs })
   const hasAuthorizer = (scan: ClusterScan | undefined): boolean =>
     scan !== undefined && scan.acls !== 'no authorizer' && !scan.usesIam
   const blocksWrites = purpose === 'migration' && hasAuthorizer(source)
@@ -35,13 +37,20 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     destination && choice.mode === 'client' ? destinationGrants(destination, source) : [],
     request.sourceAllowsEveryone ?? allowsEveryone(source),
   ])
+  // Without its ACLs, a source that allows access to other topics does not reveal those that it denies.
+  const hidesTopics =
+    ofSource.some(({ resource, name }) => resource === 'TOPIC' && name !== '__lockstep_status') ||
+    (source.acls === undefined && sourceAllowsEveryone !== false)
+  const whole = { ...source, selected: hidesTopics ? [...source.selected, HIDDEN_TOPIC] : source.selected }
+  const basis = { mode: choice.mode, fill: fillOf(whole, brokers), lineBytesPerSecond: request.bytesPerSecond }
   const facts = {
+    hidesTopics,
     request,
     source,
     destination,
     applications: applicationsOf(source),
     choice,
-    estimates: estimate(source, { mode: choice.mode, fill, lineBytesPerSecond: request.bytesPerSecond }),
+    estimates: estimate(whole, basis),
     nodes: request.nodes.length > 0 ? request.nodes : [{ host: ownHost(choice, destination), restPort: REST_PORT }],
     grants: { source: ofSource, destination: ofDestination },
     syncsAcls: hasAuthorizer(source) && hasAuthorizer(destination),

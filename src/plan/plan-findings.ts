@@ -1,9 +1,10 @@
 /** What will not move, what needs care and what could not be read. */
+
 import { CONTROL_BATCH_READERS } from '../core/control-batch-readers.ts'
 import { type Finding, type FindingStatus, finding, worstFirst } from '../core/findings.ts'
 import { listed } from '../core/listed.ts'
 import { copiedTopicConfigs } from '../link/config/topic-rules.ts'
-import { AclResource } from '../metadata/authorizer.ts'
+import { withoutWriteBlocks } from '../link/tasks/acls/write-block-acls.ts'
 import type { Plan } from './plan.ts'
 import { mayHaveGaps } from './scan/source-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
@@ -42,10 +43,10 @@ function unknowns(plan: Facts): Finding[] {
     about('WARNING', 'unknown', topicsWhere(plan, test), list => `${what} ${list}.`)
   return [
     ...when(
-      grants.source.length > 0,
+      plan.hidesTopics || grants.source.some(({ resource }) => resource === 'GROUP'),
       'WARNING',
       'unknown',
-      'The source hides what the principal may not describe. Grant the missing permissions, and plan again for a complete inventory.',
+      'The source hides what the principal may not describe. For a complete inventory, grant the missing permissions and repeat this command with --force.',
     ),
     ...unknown('The source did not report the size of', ({ bytes }) => bytes === undefined),
     ...unknown('Tiered storage hides the size of', ({ isTiered }) => isTiered),
@@ -62,7 +63,7 @@ function unknowns(plan: Facts): Finding[] {
 }
 
 function ofTopics(plan: Facts): Finding[] {
-  const { source, estimates, choice, grants } = plan
+  const { source, estimates, choice } = plan
   const synced = copiedTopicConfigs(source.configs)
   const unsynced = [...new Set(source.selected.flatMap(({ overrides }) => overrides))].filter(key => !synced.has(key))
   const absent = source.topicFilters
@@ -72,7 +73,7 @@ function ofTopics(plan: Facts): Finding[] {
     .flatMap(({ name }) => (source.topics.some(topic => topic.name === name) ? [] : name))
   return [
     ...when(
-      source.selected.length === 0 && grants.source.length === 0,
+      source.selected.length === 0 && !plan.hidesTopics,
       'FAILED',
       'topics',
       'No topic of the source matches the selection.',
@@ -176,13 +177,13 @@ function ofApplications(plan: Facts): Finding[] {
 }
 
 function ofAccess({ source, destination, syncsAcls }: Facts): Finding[] {
-  const acls = Array.isArray(source.acls) ? source.acls : []
+  const acls = withoutWriteBlocks(Array.isArray(source.acls) ? source.acls : [])
   const principals = [...new Set(acls.map(({ principal }) => principal))].filter(
     name => name !== 'User:*' && name !== source.principal,
   )
-  const hasWideAcls = acls.some(
-    ({ resourceName, resourceType }) => resourceName === '*' || resourceType === AclResource.CLUSTER,
-  )
+  const mayHaveWideAcls =
+    source.acls === undefined ||
+    acls.some(({ resourceName, principal }) => resourceName === '*' && principal !== source.principal)
   const mayBeOpen =
     destination?.manager === 'Amazon MSK' || destination?.brokerConfig?.has('allow.everyone.if.no.acl.found')
   return [
@@ -199,10 +200,10 @@ function ofAccess({ source, destination, syncsAcls }: Facts): Finding[] {
       "The source's ACLs are not synced, because the destination has no authorizer that Lockstep can use.",
     ),
     ...when(
-      syncsAcls && hasWideAcls && mayBeOpen,
+      syncsAcls && mayHaveWideAcls && mayBeOpen,
       'WARNING',
       'ACLs',
-      "If the destination has allow.everyone.if.no.acl.found=true, the source's wildcard and cluster ACLs lock out its other clients. Narrow acl.filters in links.yaml.",
+      "If the destination has allow.everyone.if.no.acl.found=true, a synced ACL on '*' locks out its other clients. If applications have such ACLs at the source, first grant those clients access at the destination.",
     ),
   ]
 }

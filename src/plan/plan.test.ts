@@ -67,7 +67,7 @@ test('a destination that no node can join gets client mode, with the reason', ()
     const choice = chooseMode(RECOVERY, facts(destination))
     strictEqual(choice.mode, 'client')
     match(choice.reason, reason)
-    throws(() => chooseMode({ ...RECOVERY, mode: 'joined' }, facts(destination)), /Use --mode client/)
+    throws(() => chooseMode({ ...RECOVERY, mode: 'joined' }, facts(destination)), /use --mode client/)
   }
 })
 

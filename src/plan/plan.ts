@@ -18,6 +18,8 @@ export interface Plan {
   /** The nodes that get a properties file. */
   readonly nodes: readonly NodeAddress[]
   readonly grants: { readonly source: readonly Grant[]; readonly destination: readonly Grant[] }
+  /** The source may have selected topics that the principal cannot see. */
+  readonly hidesTopics: boolean
   readonly syncsAcls: boolean
   /** The cutover can block the source's producers with an ACL. */
   readonly blocksWrites: boolean

@@ -300,6 +300,7 @@ async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<strin
   if (!source) return warnings
   const copy = {
     topic,
+    isBrief: mirror.isBrief === true,
     startOffsets: source.startOffsets,
     sample: await sampleSource(source),
     isCompacted: configs.get('cleanup.policy')?.includes('compact') === true,
@@ -313,5 +314,5 @@ async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<strin
     fillOffsetsPerSecond: appender.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND,
     markersPerSecond: appender.markersPerSecond ?? MARKERS_PER_SECOND,
   })
-  return [statement.join(' '), ...warnings]
+  return statement.length === 0 ? warnings : [statement.join(' '), ...warnings]
 }

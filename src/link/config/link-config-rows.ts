@@ -102,6 +102,13 @@ const syncRows = {
   'acl.sync.enable': booleanRow({ default: false, doc: 'Syncs ACLs. Cannot be combined with cluster.link.prefix.' }),
   'acl.sync.ms': ms(5000, 'Interval between ACL syncs.', 1000),
   'acl.filters': aclFiltersRow('JSON filters that select the ACLs to sync.'),
+  'acl.sync.scope': enumRow({
+    default: 'ALL',
+    values: ['ALL', 'SELECTION'],
+    doc:
+      "SELECTION creates only the ACLs of the link's topics and groups, and of transactional ids. " +
+      "It leaves out those of the cluster and of the link's own SASL user.",
+  }),
   'consumer.offset.sync.enable': booleanRow({
     default: false,
     doc: 'Syncs group offsets. Setting it to false clears the filters.',

@@ -6,6 +6,8 @@ export interface PlannedMirror {
   readonly configs: ReadonlyMap<string, string>
   /** Present in a dry run, which may take the time to read from the source. */
   readonly source: PlannedSource | undefined
+  /** Set in a list of many mirrors, in which an exact copy without fillers needs no statement. */
+  readonly isBrief?: boolean
 }
 
 /** The source topic, at the appender's isolation level. The methods reject with SourceError. */

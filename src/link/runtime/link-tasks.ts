@@ -246,8 +246,9 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const view = await link.status.recent()
     if (isOutage(view) && view.contents === undefined) throw view.error
     const fenceAtSource = (topic: string) => fencedWritersOf(view, topic)
-    const { linkId, source, withheldAclChanges: withheldChanges } = link
-    return await syncAcls({ ...parts, linkId, source, filters, refusals, withheldChanges, fenceAtSource, signal })
+    const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
+    const of = { linkId, source, configs, filters, refusals, withheldChanges, fenceAtSource, signal }
+    return await syncAcls({ ...parts, ...of })
   }
 }
 

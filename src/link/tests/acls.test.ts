@@ -255,3 +255,45 @@ test('an ALLOW is never in force without its DENY, whichever change the cluster 
   deepEqual(entries(fixture), ['ALLOW orders *', 'DENY orders *'])
   await fixture.engine.stop()
 })
+
+test('the scope SELECTION leaves out the ACLs that would lock out other clients of the destination', async () => {
+  const fixture = new EngineFixture()
+  const [GROUP, CLUSTER, TRANSACTIONAL_ID, PREFIXED, DENY, DESCRIBE] = [3, 4, 5, 4, 2, 8]
+  fixture.source.admin.ownUserNames = async () => ['link']
+  atSource(
+    fixture,
+    acl('User:link', '*', { resourceType: GROUP, operation: DESCRIBE }),
+    acl('User:link', 'shop.', { patternType: PREFIXED }),
+    acl('User:admin', 'kafka-cluster', { resourceType: CLUSTER, operation: DESCRIBE }),
+    acl('User:a', 'shop.orders'),
+    acl('User:a', 'other'),
+    acl('User:a', 'billing', { resourceType: GROUP }),
+    acl('User:a', 'unrelated', { resourceType: GROUP }),
+    acl('User:a', 'writer', { resourceType: TRANSACTIONAL_ID, operation: DESCRIBE }),
+    acl('User:b', 's', { patternType: PREFIXED }),
+    acl('User:b', 'secret', { permissionType: DENY }),
+  )
+  const selecting = (kind: string, name: string): string =>
+    JSON.stringify({ [kind]: [{ name, patternType: 'PREFIXED', filterType: 'INCLUDE' }] })
+  const topics = 'auto.create.mirror.topics.filters'
+  await fixture.start()
+  const request = linkRequest('west', {
+    'acl.sync.enable': 'true',
+    'acl.filters': everything,
+    'acl.sync.scope': 'SELECTION',
+    'auto.create.mirror.topics.enable': 'true',
+    [topics]: selecting('topicFilters', 'shop.'),
+    'consumer.offset.sync.enable': 'true',
+    'consumer.offset.group.filters': selecting('groupFilters', 'bill'),
+  })
+  await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
+  await round(fixture)
+  const synced = ['User:a billing', 'User:a shop.orders', 'User:a writer', 'User:b s', 'User:b secret']
+  deepEqual(here(fixture).sort(), synced)
+
+  const narrower = { name: topics, value: selecting('topicFilters', 'none.'), operation: 'SET' } as const
+  await fixture.engine.alterLinkConfigs('west', [narrower], { validateOnly: false })
+  await round(fixture)
+  deepEqual(here(fixture).sort(), synced)
+  await fixture.engine.stop()
+})

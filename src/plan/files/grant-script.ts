@@ -47,7 +47,9 @@ export function grantCommands(plan: Plan, side: Side): string[] {
   return grantOptions(plan.grants[side]).map(options => `${start} --add --allow-principal ${user} ${options}`)
 }
 
-export function grantScript(plan: Plan): string {
+/** The grants of an earlier script stay as comments, because the operator may have to undo them. */
+export function grantScript(plan: Plan, earlierScript: string): string {
+  const earlier = new Set(earlierScript.match(/"\$tool" .*/g))
   const sides = sidesToGrant(plan)
   const usage = `usage: sh grants.sh ${sides.map(adminFileOf).join(' ')}`
   return [
@@ -58,6 +60,7 @@ export function grantScript(plan: Plan): string {
     ...sides.map((side, index) => `${adminFileOf(side)}=\${${index + 1}:?${usage}}`),
     'tool=$(command -v kafka-acls.sh || echo kafka-acls)',
     ...sides.flatMap(side => grantCommands(plan, side)).map(command => command.replace('kafka-acls', '"$tool"')),
+    ...[...earlier].map(command => `# From an earlier plan: ${command}`),
     '',
   ].join('\n')
 }

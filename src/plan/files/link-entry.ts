@@ -10,7 +10,8 @@ export function linkEntry(plan: Plan, security: ReadonlyMap<string, string>): ob
     ...request.selection,
     ['consumer.offset.sync.ms', '5000'],
   ])
-  if (plan.syncsAcls) configs.set('acl.sync.enable', 'true').set('acl.filters', ALL_ACLS)
+  if (plan.syncsAcls)
+    configs.set('acl.sync.enable', 'true').set('acl.sync.scope', 'SELECTION').set('acl.filters', ALL_ACLS)
   if (replicationFactor !== undefined) configs.set('mirror.replication.factor', String(replicationFactor))
   if (request.purpose === 'disaster-recovery') {
     configs.set('recovery.point.objective.ms', '300000')

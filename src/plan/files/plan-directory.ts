@@ -41,6 +41,7 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
     password: `\${file:${join(directory, 'users')}:${user}}`,
     cluster: plan.destination?.clusterId,
   }
+  const earlierScript = await readFile(join(directory, 'grants.sh'), 'utf8').catch(() => '')
   const files = new Map([
     ['RUNBOOK.md', runbook(plan, place, shownDirectory)],
     ...plan.nodes.map(
@@ -52,7 +53,9 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
     ],
     ['values.yaml', formatYaml(helm.values, helm.comment)],
     ['context.json', `${JSON.stringify(context, null, 2)}\n`],
-    ...(sidesToGrant(plan).length > 0 ? [['grants.sh', grantScript(plan)] as const] : []),
+    ...(sidesToGrant(plan).length > 0 || earlierScript
+      ? [['grants.sh', grantScript(plan, earlierScript)] as const]
+      : []),
   ])
   for (const name of await earlierFiles(directory)) if (!files.has(name)) await rm(join(directory, name))
   for (const [name, text] of files) await writeFile(join(directory, name), text)

@@ -61,7 +61,7 @@ export function runbook(plan: Plan, place: PlanPlace, shownDirectory: string): s
   )
   return `${[
     `# ${isMigration ? 'Migration' : 'Disaster recovery'} from ${source.access.bootstrapServers} to ${destinationOf(plan)}`,
-    `The link \`${request.link}\` mirrors ${source.selected.length} topics in ${choice.mode} mode. Run the commands in the directory in which you ran \`lockstep plan\`.`,
+    `The link \`${request.link}\` mirrors ${plan.hidesTopics || source.selected.length < 2 ? 'the selection' : `${source.selected.length} topics`} in ${choice.mode} mode. Run the commands in the directory in which you ran \`lockstep plan\`.`,
     ...(care.length > 0 ? ['## Before you start', care.join('\n')] : []),
     ...steps.flatMap(({ title, parts }, index) => [`## ${index + 1}. ${title}`, ...parts.filter(Boolean)]),
   ].join('\n\n')}\n`
@@ -78,6 +78,9 @@ function grantStep({ plan, file }: Writing): Step[] {
     sides.length > 0 &&
       `Read the script, which needs Kafka's \`kafka-acls\`. Pass it an administrator's client file for the ${sides.join(' and for the ')}.`,
     sides.length > 0 && block(`sh ${file('grants.sh')} ${sides.map(adminFileOf).join(' ')}`),
+    plan.source.acls === undefined &&
+      plan.sourceAllowsEveryone !== false &&
+      'The source has hidden its ACLs, so more permissions may be missing. Repeat `lockstep plan` with `--force`, and continue with the new runbook.',
     ...iam.map(
       side =>
         `Add the actions in ${side === 'source' ? 'docs/sources.md' : 'docs/client-mode.md'} to the IAM policy for the ${side}.`,
@@ -156,7 +159,7 @@ function cutoverStep({ plan, lockstep }: Writing): Step {
       blocksWrites &&
         sourceAllowsEveryone === undefined &&
         "Replace ALLOW_EVERYONE with the source's `allow.everyone.if.no.acl.found`, which its brokers hide.",
-      'The command prints a readiness report, and asks before it changes anything. If the link is not ready, it exits with 3, and you can repeat it.',
+      'The command prints a readiness report, and on a terminal asks before it changes anything. If the link is not ready, it exits with 3, and you can repeat it.',
     ]
       .filter(Boolean)
       .join(' '),
@@ -170,7 +173,7 @@ function cutoverStep({ plan, lockstep }: Writing): Step {
 function finishStep({ plan, lockstep }: Writing): Step {
   const { request, destination, choice, nodes } = plan
   const { bootstrapServers = '', file: clientFile } = destination?.access ?? {}
-  const admin = plan.grants.destination.length > 0 ? adminFileOf('destination') : clientFile && shellWord(clientFile)
+  const admin = clientFile && adminFileOf('destination')
   const parts = [
     'Delete the link once you will not return, and the web UI reports no stranded records.',
     block(lockstep(`link delete ${request.link}`)),
@@ -183,8 +186,8 @@ function finishStep({ plan, lockstep }: Writing): Step {
       block(
         `lockstep uninstall --bootstrap-server ${shellWord(bootstrapServers)}${admin ? ` --command-config ${admin}` : ''}`,
       ),
-    sidesToGrant(plan).length > 0 &&
-      `Remove the grants of \`grants.sh\`${plan.syncsAcls ? ", and the copies of the source's at the destination" : ''}.`,
+    plan.blocksWrites &&
+      'Revoke what you granted to the link and the nodes, especially ALTER on the cluster. `grants.sh` lists the grants that a plan has proposed.',
   ]
   return { title: 'Finish', parts }
 }

@@ -39,9 +39,10 @@ export async function sourceGrants(source: SourceScan, blocksWrites: boolean): P
     ...patternsOf(source, 'TOPIC', source.topicFilters),
     ...source.selected.map(({ name }) => literal(name)),
   ]
-  const status = source.topics.filter(({ name }) => name === '__lockstep_status').map(({ name }) => literal(name))
+  // Without access, a link cannot tell that the source lacks this topic, and warns of possible loops.
+  const status = literal('__lockstep_status')
   const found = await Promise.all([
-    grantsOn('TOPIC', [...topics, ...status], topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
+    grantsOn('TOPIC', [...topics, status], topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
     grantsOn('GROUP', patternsOf(source, 'GROUP', source.groupFilters), groupDenials(kafka)),
   ])
   return [...found.flat(), ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE'])]

@@ -61,6 +61,8 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       ownClusterId: destinationId,
       neededApis: () => true,
     })
+    if (survey.clusterId === destinationId)
+      throw new Error('the source and the destination are the same cluster. Check both addresses')
     const failed = checks.results.find(({ status }) => status === 'FAILED')
     if (failed)
       throw new Error(`the source cannot be used. ${failed.message}${failed.hint ? `\nHint: ${failed.hint}` : ''}`)

@@ -29,6 +29,23 @@ export interface TopicInventory {
   readonly overrides: readonly string[]
 }
 
+/** Stands for the topics that the source does not show, and makes every sum over them unknown. */
+export const HIDDEN_TOPIC: TopicInventory = {
+  name: '',
+  partitions: 0,
+  replicationFactor: 0,
+  bytes: undefined,
+  recordsPerSecond: undefined,
+  bytesPerSecond: undefined,
+  busyPartitions: 0,
+  startOffsets: undefined,
+  endOffsets: undefined,
+  isCompacted: undefined,
+  isTiered: false,
+  isTransactional: undefined,
+  overrides: [],
+}
+
 type Place = { readonly topic: string; readonly partition: number; readonly leader: number }
 type Configs = Pick<TopicInventory, 'isCompacted' | 'isTiered' | 'overrides'>
 

@@ -165,8 +165,9 @@ test('the report has what is there, and calls unknown what the principal cannot 
   )
   deepStrictEqual([topic('shop.topic-19'), topic('shop.topic-1').bytes], [undefined, 0])
   ok(topic('shop.topic-0').bytes > 300)
+  deepStrictEqual([plan.topics_complete, plan.first_copy.bytes, plan.first_copy.ms], [false, null, null])
   deepStrictEqual([plan.mode, plan.nodes.count, plan.source.acls], ['joined', 2, 2])
-  match(JSON.stringify(plan.findings), /plan again for a complete inventory.*not synced: segment\.ms/)
+  match(JSON.stringify(plan.findings), /For a complete inventory.*not synced: segment\.ms/)
   deepStrictEqual(
     plan.missing_permissions.map(({ command }: { command: string }) => command.replace(/.* User:carol /, '')),
     ['--operation Read --operation DescribeConfigs --topic shop.topic-19', '--operation Describe --group billing'],
@@ -178,7 +179,7 @@ test('the report has what is there, and calls unknown what the principal cannot 
 test('20 topics migrate in client mode with 8 commands, and no other client is locked out', { skip }, async () => {
   const options = `--topics 'shop.*' --source-allows-everyone true --directory migration ${await nodeOption()}`
   const report = await run(planCommand(`${toDestination('new.properties')} ${options}`))
-  match(report, /Topics +at least 19,.*Mode +client/s)
+  match(report, /Topics +at least 19\n.*Size +unknown.*Mode +client/s)
   await assertFiles('migration')
   await follow('migration', report, async () => {})
   for (const topic of ['shop.topic-0', 'shop.topic-19'])
@@ -191,8 +192,10 @@ test('20 topics migrate in client mode with 8 commands, and no other client is l
     ['alice', 'shop.topic-19'],
   ] as const)
     deepStrictEqual(await sideAs(source, user).consume(topic), await there.consume(topic))
+  doesNotMatch(JSON.stringify(await stateOf(here)), /User:carol/)
   const again = `${planCommand(`${toDestination('new.properties')} ${options} --force`)} || echo "exit $?"`
   match(await run(again), /^(?!.*Missing permissions).*FAILED +The destination already has shop\.topic-0,.*exit 3/s)
+  match(await readFile(join(folder, 'migration/grants.sh'), 'utf8'), /^# From an earlier plan: .*User:carol/m)
 })
 
 test('the runbook for a standalone node fails over', { skip }, async () => {

@@ -57,7 +57,7 @@ test('the guarantee, the cost of a mirror, its fillers and the refused actions a
   await dialog.getByRole('checkbox').last().check()
   equal(await dialog.getByRole('button', { name: /^Create/ }).count(), 0)
   await dialog.getByRole('button', { name: 'Dry run' }).click()
-  await dialog.getByText(/"orders" can be exact.*3,000 fillers.*about 5 minutes.*has no authorizer/).waitFor()
+  await dialog.getByText(/"orders" can be exact.*3,000 fillers.*about 5 min.*has no authorizer/).waitFor()
   await dialog.getByRole('button', { name: 'Create 1 mirror' }).click()
   await dialog.getByText('1 of 1 mirror created.').waitFor()
 

@@ -10,6 +10,8 @@ export interface PlannedCopy {
   readonly sample: SourceSample
   readonly isCompacted: boolean
   readonly usesLogAppendTime: boolean
+  /** An exact copy without fillers then gets no statement. */
+  readonly isBrief?: boolean
 }
 
 export interface FillAbilities {
@@ -48,14 +50,15 @@ export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): string
         `${sample.isComplete ? 'It has none now' : 'A sample has none'}. ${remedy}.`
   const fillers = sum(startOffsets)
   const markers = remedy === undefined ? markerCause(copy, abilities) : undefined
-  return [
-    verdict,
-    `Its records take about ${size(sample.bytes)} per replica${sample.isComplete ? '' : ', estimated from a sample'}.`,
+  const costs = [
     ...(fillers > 0 ? [startCost(startOffsets, abilities)] : []),
     ...(sample.gapOffsets > 0 ? [gapCost(copy, abilities)] : []),
     ...(markers === undefined ? [] : [`${markers} ${MARKER_EFFECTS}`]),
     ...(usesLogAppendTime ? ["The mirror has the source's append times, with the timestamp type CreateTime."] : []),
   ]
+  if (copy.isBrief && remedy === undefined && costs.length === 0) return []
+  const basis = sample.isComplete ? '' : ', estimated from a sample'
+  return [verdict, `Its records take about ${size(sample.bytes)} per replica${basis}.`, ...costs]
 }
 
 /** Undefined if nothing suggests that the mirror will get markers. */

@@ -3,8 +3,9 @@
 import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
-import { aclOperations, aclResourceTypes, aclText, formatAcl } from '../../ports/acl-names.ts'
+import { aclResourceTypes, aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls } from '../../ports/index.ts'
+import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
 import { sharesResource } from '../../tasks/acls/withheld-acls.ts'
 import { denyWrites, withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
 import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
@@ -21,29 +22,12 @@ function relevantAcls(link: CutoverLink, atSource: ClusterAcls): AclBinding[] {
   })
 }
 
-/** The permissions that a link uses, by resource type. */
-const LINK_OPERATIONS: Readonly<Record<string, readonly string[]>> = {
-  TOPIC: ['READ', 'DESCRIBE', 'DESCRIBE_CONFIGS'],
-  GROUP: ['DESCRIBE'],
-  CLUSTER: ['DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER'],
-  TRANSACTIONAL_ID: ['DESCRIBE'],
-}
-
-const FORWARDING_OPERATIONS: typeof LINK_OPERATIONS = { TOPIC: ['WRITE'], CLUSTER: ['IDEMPOTENT_WRITE'] }
-
-/** The link's own principals, which the destination does not need. One with other ACLs may serve an application too. */
-async function linkOnlyPrincipals(link: CutoverLink, acls: readonly AclBinding[]): Promise<Set<string>> {
-  const principals = new Set((await link.source.admin.ownUserNames()).map(user => `User:${user}`))
-  const tables = link.forwarding ? [LINK_OPERATIONS, FORWARDING_OPERATIONS] : [LINK_OPERATIONS]
-  for (const { principal, resourceType, operation } of acls)
-    if (!tables.some(used => used[aclResourceTypes[resourceType] ?? '']?.includes(aclOperations[operation] ?? '')))
-      principals.delete(principal)
-  return principals
-}
+const ownPrincipals = async (link: CutoverLink, acls: readonly AclBinding[]): Promise<Set<string>> =>
+  linkOnlyPrincipals(await link.source.admin.ownUserNames(), acls, Boolean(link.forwarding))
 
 export async function checkAcls(link: CutoverLink, atSource: ClusterAcls): Promise<Finding[]> {
   const relevant = relevantAcls(link, atSource)
-  const own = await linkOnlyPrincipals(link, relevant)
+  const own = await ownPrincipals(link, relevant)
   const wanted = relevant.filter(({ principal }) => !own.has(principal))
   if (wanted.length === 0) return []
   const here = link.destination.acls()
@@ -73,7 +57,7 @@ export async function checkAcls(link: CutoverLink, atSource: ClusterAcls): Promi
 export async function checkUsers(link: CutoverLink, atSource: ClusterAcls): Promise<Finding[]> {
   const scram = new Set(await link.source.admin.scramUsers(link.signal))
   const acls = relevantAcls(link, atSource)
-  const own = await linkOnlyPrincipals(link, acls)
+  const own = await ownPrincipals(link, acls)
   const named = acls.flatMap(({ principal }) => /^User:(.+)$/.exec(principal)?.[1] ?? [])
   return [...new Set([...scram, ...named])]
     .filter(user => user !== '*' && user !== 'ANONYMOUS' && !link.destination.hasLogin(user))

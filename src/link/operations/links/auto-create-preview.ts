@@ -79,7 +79,7 @@ async function previewTopics(context: PlannedLinkContext, planned: PlannedLinkSo
     const request = { sourceTopicName, mirrorTopicName: mirrorTopic, replicationFactor: undefined, configs: new Map() }
     try {
       const { creation } = await planMirror(context, { ...planned, mirrorTopic }, request)
-      return await previewMirror(context, planned, creation, { validateOnly: true })
+      return await previewMirror(context, planned, creation, { validateOnly: true, isBrief: selected.length > 1 })
     } catch (error) {
       return [`"${mirrorTopic}" cannot be previewed: ${messageOf(error)}`]
     }

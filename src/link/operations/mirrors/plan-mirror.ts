@@ -112,7 +112,7 @@ export async function previewMirror(
   { destination }: Context,
   { link, source }: Pick<PlanSubject, 'link' | 'source'>,
   { mirrorTopic: topic, sourceTopic, startOffsets, configs }: MirrorCreationRecord,
-  { validateOnly }: { readonly validateOnly: boolean },
+  { validateOnly, isBrief = false }: { readonly validateOnly: boolean; readonly isBrief?: boolean },
 ): Promise<readonly string[]> {
   const { isolation } = destination.appender
   const planned: PlannedSource = {
@@ -121,7 +121,7 @@ export async function previewMirror(
     readBatches: (partition, offset, maxBytes) =>
       source.readBatches(sourceTopic, partition, { offset, maxBytes, isolation }),
   }
-  const mirror = { topic, configs, source: validateOnly ? planned : undefined }
+  const mirror = { topic, configs, isBrief, source: validateOnly ? planned : undefined }
   return await querySource(link.name, source, async () => (await destination.previewMirror?.(mirror)) ?? [])
 }
 

@@ -3,6 +3,7 @@
 import { isCidr } from '../../../core/cidr.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
 import { aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
 import { lateBlocksOf } from '../../state/records/cutover-record.ts'
@@ -11,6 +12,7 @@ import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { AclRefusals } from './acl-refusals.ts'
+import { aclsInScope } from './acl-scope.ts'
 import { type FenceOf, isStandardFenceDeny, withoutFenceAcls } from './fence-acls.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
@@ -26,6 +28,7 @@ export interface AclSyncParts
   readonly linkId: MirrorRecord['linkId']
   readonly source: SourceCluster
   readonly filters: readonly AclFilter[]
+  readonly configs: LinkConfigs
   readonly fenceAtSource: FenceOf
   /** Kept from round to round. */
   readonly refusals: AclRefusals
@@ -41,12 +44,13 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
-  const here = await destinationAcls(parts, there.acls)
+  const isInScope = await scopeOf(parts, there.acls)
+  const here = await destinationAcls(parts, there.acls.filter(isInScope))
   if (here.kind === 'security-disabled')
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const cutover = parts.desired.link(parts.linkId)?.cutover
   const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]
-  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.fenceAtSource)
+  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.fenceAtSource).filter(isInScope)
   return await reconcile(parts, {
     atSource,
     present: new Set(here.acls.map(aclText)),
@@ -55,6 +59,16 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
     access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
   })
+}
+
+/** An entry that the link owns stays in scope, so that a narrower selection revokes nothing. */
+async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<(acl: AclBinding) => boolean> {
+  const { configs, desired, linkId, source } = parts
+  if (configs.must('acl.sync.scope') === 'ALL') return () => true
+  const users = await source.admin.ownUserNames()
+  const mirrored = desired.mirrorsOf(linkId).map(({ sourceTopic }) => sourceTopic)
+  const inScope = new Set([...aclsInScope(acls, { configs, mirrored, users })].map(aclText))
+  return acl => inScope.has(aclText(acl)) || desired.ownsAcl(linkId, acl)
 }
 
 /**
