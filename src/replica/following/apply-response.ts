@@ -50,10 +50,10 @@ export async function applyResponse(
     return 0
   }
   // A node that is full still needs the high watermark, which lets it drop segments.
-  const hasRoom = bytes === 0 || (partition.tails?.limit.mayFollow(partition) ?? true)
+  const hasRoom = bytes === 0 || (partition.tails?.limit.mayFollow(partition, bytes) ?? true)
   if (bytes > 0 && hasRoom) await partition.append(records.subarray(0, bytes), from)
   await partition.heard(leader, from)
-  if (!hasRoom) requests.suspend(partition.tails?.limit.afterSweep() ?? Promise.resolve())
+  if (!hasRoom) requests.suspend(partition.tails?.limit.afterSweep(partition) ?? Promise.resolve())
   return hasRoom ? bytes : 0
 }
 

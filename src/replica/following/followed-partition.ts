@@ -110,7 +110,7 @@ export class FollowedPartition extends Replica {
     const { log, assignment, leaderEpoch } = this
     if (!this.tails || highWatermark <= log.logEndOffset || this.#skippedEpoch === leaderEpoch) return false
     const isFarBehind = backlogBytes === undefined ? log.sizeBytes === 0 : backlogBytes > SKIPPED_BYTES_MIN
-    return isFarBehind && !assignment.isr.includes(this.brokerId) && this.tails.limit.mayDrop(this)
+    return isFarBehind && !assignment.isr.includes(this.brokerId) && this.tails.limit.maySkip(this)
   }
 
   /** Leaves everything below the leader's high watermark to the Kafka brokers. */
@@ -122,7 +122,7 @@ export class FollowedPartition extends Replica {
     })
     this.#skippedEpoch = from.leaderEpoch
     await this.#change(from, async () => {
-      if (!start || !this.tails?.limit.mayDrop(this)) return
+      if (!start || !this.tails?.limit.maySkip(this)) return
       await this.log.tail.startAt(start)
       this.clampHighWatermark()
     })

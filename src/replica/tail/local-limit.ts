@@ -17,10 +17,11 @@ export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'
 }
 
 /**
- * Shares of the limit. Dropping begins at `high`, and ends at `low`. Above `reserved`, only an empty log may append, so
- * that a partition whose brokers are down does not stop the others.
+ * Shares of the limit. Dropping begins at `high`, and ends at `low`. Above `reserved`, only an empty log may append. A
+ * partition that lacks brokers cannot drop what it appends, and must leave room for the others: its leader stops at
+ * `blocked`, and its follower at `reserved`. Below `idle`, it may append a batch of any size.
  */
-const SHARE = { low: 0.6, high: 0.75, reserved: 0.9 }
+const SHARE = { idle: 0.1, low: 0.6, high: 0.75, blocked: 0.8, reserved: 0.9 }
 /** A segment takes at most this share, so that dropping one leaves most of the tail. */
 export const SEGMENT_SHARE = 1 / 32
 /** An append waits this long for brokers that are merely slower than the source. */
@@ -55,12 +56,16 @@ export class LocalLimit {
   get problem(): string | undefined {
     const { reason, atMs = -Infinity } = this.#refused ?? {}
     const isFull = this.#usedBytes >= SHARE.reserved * this.#options.bytesMax
-    return isFull && this.#options.clock.monotonicMs() - atMs < FULL_MS ? reason : undefined
+    const isRecent = this.#options.clock.monotonicMs() - atMs < FULL_MS
+    return isRecent && (isFull || this.#blockerOfAny() !== undefined) ? reason : undefined
   }
 
-  /** True if the log counts, and enough Kafka brokers have everything below its high watermark. */
-  mayDrop(replica: TailedReplica): boolean {
-    return this.#isLimited(replica) && this.#dropBlocker(replica) === undefined
+  /**
+   * True if a follower outside the ISR may leave the records below the high watermark to the Kafka brokers. An empty
+   * log gives up no copy, so one broker is enough for it. Otherwise it would fill the node with history.
+   */
+  maySkip(replica: TailedReplica): boolean {
+    return this.#mayDrop(replica, replica.log.sizeBytes === 0 ? 1 : undefined)
   }
 
   /** Runs the append of a leader once there is room. Rejects with PartitionUnavailable if none is made in time. */
@@ -71,29 +76,32 @@ export class LocalLimit {
   ): Promise<T> {
     const { bytesMax, clock } = this.#options
     const untilMs = clock.monotonicMs() + WAIT_MS
-    const isFull = (): boolean => this.#usedBytes >= bytesMax * (replica.log.sizeBytes > 0 ? SHARE.reserved : 1)
+    const isFull = (): boolean =>
+      this.#usedBytes >= bytesMax * (replica.log.sizeBytes > 0 ? SHARE.reserved : 1) ||
+      this.#wouldCrowdOut(replica, bytes, SHARE.blocked)
     while (isFull() && !replica.unavailable && !this.#isClosed) {
       await this.sweep()
       if (!isFull()) break
       const blocker = replica.commitBlocker ?? this.#dropBlocker(replica)
-      if (blocker !== undefined || clock.monotonicMs() >= untilMs) throw this.#refusal(blocker)
+      if (blocker !== undefined || clock.monotonicMs() >= untilMs) throw this.#refusal(blocker ?? this.#blockerOfAny())
       await this.#poll()
     }
     return await this.counting(bytes, append)
   }
 
   /**
-   * A follower always takes a first response, or two full nodes could wait for each other. The leader's own limit bounds
-   * what the follower cannot drop.
+   * A follower takes a first response that it can drop again, or two full nodes could wait for each other.
    */
-  mayFollow(replica: TailedReplica): boolean {
-    return this.#usedBytes < this.#options.bytesMax || replica.log.sizeBytes === 0 || !this.#isLimited(replica)
+  mayFollow(replica: TailedReplica, bytes: number): boolean {
+    const hasRoom = this.#usedBytes < this.#options.bytesMax || replica.log.sizeBytes === 0
+    return (hasRoom && !this.#wouldCrowdOut(replica, bytes, SHARE.reserved)) || !this.#isLimited(replica)
   }
 
   /** Resolves when a follower without room should try again. */
-  async afterSweep(): Promise<void> {
+  async afterSweep(replica: TailedReplica): Promise<void> {
     await this.sweep()
-    if (this.#usedBytes >= this.#options.bytesMax) await sleep(this.#options.clock, FOLLOWER_BACKOFF_MS)
+    if (this.#usedBytes >= this.#options.bytesMax || this.#dropBlocker(replica) !== undefined)
+      await sleep(this.#options.clock, FOLLOWER_BACKOFF_MS)
   }
 
   async counting<T>(bytes: number, append: () => Promise<T>): Promise<T> {
@@ -132,7 +140,7 @@ export class LocalLimit {
     let excess = this.#usedBytes - SHARE.low * bytesMax
     const largestFirst = this.#limited()
       .map(replica => ({ replica, bytes: replica.log.tail.bytesBelow(replica.highWatermark) }))
-      .filter(({ replica, bytes }) => bytes > 0 && this.mayDrop(replica))
+      .filter(({ replica, bytes }) => bytes > 0 && this.#mayDrop(replica))
       .sort((a, b) => b.bytes - a.bytes)
     // A scan of thousands of logs that frees nothing must not take much of the CPU time.
     if (largestFirst.length === 0) this.#nextSweepMs = beganMs + POLL_MS + 10 * (clock.monotonicMs() - beganMs)
@@ -151,10 +159,30 @@ export class LocalLimit {
   /** Runs in the write queue, because a truncation lowers the high watermark. */
   async #drop(replica: TailedReplica, bytes: number): Promise<void> {
     const { log, highWatermark } = replica
-    if (replica.unavailable || !this.mayDrop(replica)) return
+    if (replica.unavailable || !this.#mayDrop(replica)) return
     const before = log.sizeBytes
     await log.tail.drop({ limit: highWatermark, bytes })
     this.#usedBytes -= before - log.sizeBytes
+  }
+
+  /** True if the log counts, and enough Kafka brokers have everything below its high watermark. */
+  #mayDrop(replica: TailedReplica, copies?: number): boolean {
+    return this.#isLimited(replica) && this.#dropBlocker(replica, copies) === undefined
+  }
+
+  #wouldCrowdOut(replica: TailedReplica, bytes: number, share: number): boolean {
+    const { bytesMax } = this.#options
+    const exceeds = this.#usedBytes > SHARE.idle * bytesMax && this.#usedBytes + bytes > share * bytesMax
+    return exceeds && this.#dropBlocker(replica) !== undefined
+  }
+
+  /** Of the largest log that lacks brokers. Such logs can take the room of all others. */
+  #blockerOfAny(): string | undefined {
+    const largestFirst = this.#limited().sort((a, b) => b.log.sizeBytes - a.log.sizeBytes)
+    return largestFirst
+      .values()
+      .map(replica => this.#dropBlocker(replica))
+      .find(Boolean)
   }
 
   #limited(): TailedReplica[] {
@@ -174,14 +202,14 @@ export class LocalLimit {
   }
 
   /** The nodes count towards `min.insync.replicas`, so dropped records must have that many copies without them. */
-  #dropBlocker({ name, assignment, settings }: TailedReplica): string | undefined {
+  #dropBlocker({ name, assignment, settings }: TailedReplica, copies = settings.minInsyncReplicas): string | undefined {
     const image = this.#options.image()
     const { replicas, addingReplicas, removingReplicas } = assignment
     const brokers = replicas.filter(id => isJavaBroker(image, id))
     if (brokers.every(id => removingReplicas.includes(id)))
       return `${name} has no replica on a Kafka broker. Reassign it`
     const settled = brokers.filter(id => !addingReplicas.includes(id))
-    const required = Math.max(1, Math.min(settings.minInsyncReplicas, settled.length))
+    const required = Math.max(1, Math.min(copies, settled.length))
     const inSync = inSyncBrokers(image, assignment)
     if (inSync.length >= required) return undefined
     const missing = brokers.filter(id => !inSync.includes(id)).join(', ')

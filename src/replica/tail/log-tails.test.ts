@@ -202,10 +202,25 @@ test('a node drops nothing that fewer than min.insync.replicas brokers have, and
   await rejects(mirror.append(100, dated), cause)
   match(mirror.leader.tails?.limit.problem ?? '', cause)
   for (const id of NODES)
-    deepStrictEqual([mirror.replica(id).log.tail.isPartial, mirror.replica(id).log.sizeBytes <= LIMIT], [false, true])
+    deepStrictEqual(
+      [mirror.replica(id).log.tail.isPartial, mirror.replica(id).log.sizeBytes <= 0.8 * LIMIT],
+      [false, true],
+    )
   await mirror.settle()
   await mirror.append(100, dated)
   strictEqual(mirror.leader.tails?.limit.problem, undefined)
+  await mirror.cluster.close()
+})
+
+test('an empty node starts at the tail although a broker is down', async () => {
+  const mirror = await Mirror.start(1, { 'min.insync.replicas': '2' })
+  await mirror.append(1500, dated)
+  await mirror.settle()
+  await mirror.cluster.kill(2, 'process')
+  await mirror.replaceDisk(1002)
+  await mirror.clock.advance(20_000)
+  deepStrictEqual([mirror.replica(1002).log.sizeBytes, mirror.cluster.partition.isr.includes(1002)], [0, true])
+  await assertLikeFullCopy(mirror)
   await mirror.cluster.close()
 })
 
