@@ -203,6 +203,7 @@ test('our own additions: groups, ACLs and history of a link, preflight, tasks, r
   await read(`${L}/subjects`, own.linkSubjectList)
   await read(`${L}/mirrors/orders/history`, own.historyList)
   await refused({ method: 'POST', path: `${L}/groups/none:adopt` }, [400, 40002])
+  await refused({ method: 'POST', path: `${L}/moved-groups`, body: { group_id: 'none' } }, [400, 40002])
   await send({ method: 'POST', path: `${L}/tasks/PartitionSync:run` }, 204)
   await refused({ method: 'POST', path: `${L}/tasks/NoSuchTask:run` }, [400, 40002])
   const { bootstrap } = fixture.cluster
