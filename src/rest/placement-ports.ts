@@ -32,7 +32,7 @@ export interface ForeignPartitionView {
 export interface MisplacedPartitionView {
   readonly topic: string
   readonly partition: number
-  /** As in docs/joining.md: LED_BY_KAFKA, LED_BY_STAND_IN, WITHOUT_LEADER, OFF_LOCKSTEP, NOT_PREFERRED. */
+  /** As in docs/reference/interfaces.md: LED_BY_KAFKA, LED_BY_STAND_IN, WITHOUT_LEADER, OFF_LOCKSTEP, NOT_PREFERRED. */
   readonly condition: string
   readonly replicas: readonly number[]
   readonly leader: number
