@@ -94,6 +94,25 @@ test('a group does not return to a commit whose input an unclean election has re
     }
 })
 
+test("a commit's epoch reveals records that were written and lost between two rounds", async () => {
+  for (const [keptOffset, resumed] of [
+    [100, 100],
+    [150, 150],
+  ] as const) {
+    const fixture = await RecoveryFixture.start()
+    await fixture.pass(35)
+    const { leaderEpoch } = fixture.partition('orders')
+    fixture.source.groups
+      .get('billing')
+      ?.set('orders/0', { offset: fixture.write('orders', 50), metadata: '', leaderEpoch })
+    fixture.partition('orders').truncateTo(keptOffset)
+    fixture.write('orders', 80)
+    await fixture.pass(65)
+    await fixture.failOver()
+    equal(fixture.offsetOf(), resumed)
+  }
+})
+
 test('a clean election in an idle topic holds no recovery point back, even after its failover', async () => {
   const fixture = await RecoveryFixture.start()
   fixture.partition('invoices').leaderEpoch++

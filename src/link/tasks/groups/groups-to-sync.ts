@@ -148,7 +148,13 @@ function toSync(
     const log = of.logs.get(found.topic)?.get(partition)
     const here = { topic: found.topic, partition, offset, metadata }
     const absentMs = of.firstCommits?.absentMs(sourceGroup, { topic: remoteTopic, partition })
-    const commit = { ...of.read, offset, metadata, ...(absentMs !== undefined && { absentMs }) }
+    const commit = {
+      ...of.read,
+      offset,
+      metadata,
+      ...(absentMs !== undefined && { absentMs }),
+      ...(leaderEpoch >= 0 && { leaderEpoch }),
+    }
     if (log) wanted.push({ ...clampedOffset(here, log), commit, mayBePeers: isPeers && leaderEpoch < 0 })
     else if (partition >= found.partitions) waiting.push({ ...here, commit })
   }

@@ -9,6 +9,8 @@ export interface SourceCommit extends StoredCommit {
   readonly sequence: number
   /** When the group was last seen without a commit in this partition. */
   readonly absentMs?: number
+  /** Of the last consumed record, if the consumer has committed it. */
+  readonly leaderEpoch?: number
 }
 
 /** What a group should have here for one partition: `commit`, clamped to the mirror's log. */

@@ -18,7 +18,20 @@ type Parts = Pick<EngineParts, 'desired' | 'linkChanges'>
 interface Link {
   readonly linkId: Uuid
   readonly source: SourceCluster
-  readonly groupStates: { readonly turns: KeyedQueues }
+  readonly groupStates: SyncedGroups
+}
+
+export interface SyncedGroups {
+  readonly turns: KeyedQueues
+  /** `place` is TOPIC/PARTITION. */
+  of(group: string, place: string): { readonly commit: { readonly leaderEpoch?: number } } | undefined
+}
+
+interface Kept {
+  /** No commit that was read so far can be valid beyond it. */
+  readonly offset: number
+  /** After an election: where the last round's epoch ends. No commit of that epoch can be valid beyond it. */
+  readonly epochEnd?: PartitionEnd
 }
 
 /** Index = partition. */
@@ -50,9 +63,13 @@ export class LostCommits {
     )
     const capped = (group: string) => {
       const before = desired.groupOffsets(linkId, group)
-      const written = before.map(own =>
-        withCommitsCapped(own, { offset: kept.get(own.topic)?.[own.partition], readMs }),
-      )
+      const written = before.map(own => {
+        const { offset, epochEnd } = kept.get(own.topic)?.[own.partition] ?? {}
+        const epoch = epochEnd && groupStates.of(group, `${own.topic}/${own.partition}`)?.commit.leaderEpoch
+        // Records that were written and lost between two rounds show only in the epoch of their commit.
+        const isOfEpoch = epochEnd && epoch !== undefined && epoch <= epochEnd.leaderEpoch
+        return withCommitsCapped(own, { offset: isOfEpoch ? epochEnd.offset : offset, readMs })
+      })
       return written.some((own, index) => own !== before[index]) ? written : undefined
     }
     await inWaves(desired.groupsWrittenBy(linkId).filter(capped), group =>
@@ -67,9 +84,9 @@ export class LostCommits {
   }
 
   /** The log may have grown again since the election, so a new leader is asked where the last round's epoch ends. */
-  async #keptOffsets(record: MirrorRecord, ends: readonly PartitionEnd[], signal: AbortSignal): Promise<number[]> {
+  async #keptOffsets(record: MirrorRecord, ends: readonly PartitionEnd[], signal: AbortSignal): Promise<Kept[]> {
     const last = this.#lastEnds.get(record.topicId) ?? []
-    const kept = ends.map(({ offset }) => offset)
+    const kept = ends.map(({ offset }): Kept => ({ offset }))
     const elected = [...last.entries()].filter(
       ([partition, { leaderEpoch }]) => leaderEpoch < (ends[partition]?.leaderEpoch ?? -1),
     )
@@ -78,7 +95,12 @@ export class LostCommits {
       const found = await this.#link.source
         .endOfEpoch(record.sourceTopic, partition, { epoch, signal })
         .catch(() => undefined)
-      if (found && found.endOffset >= 0 && found.endOffset < offset) kept[partition] = found.endOffset
+      if (!found || found.endOffset < 0) return
+      const epochEnd = { offset: found.endOffset, leaderEpoch: epoch }
+      kept[partition] = {
+        offset: found.endOffset < offset ? found.endOffset : (ends[partition]?.offset ?? 0),
+        epochEnd,
+      }
     })
     return kept
   }

@@ -12,12 +12,11 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
-import type { KeyedQueues } from '../../state/keyed-queues.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { type SyncTask, taskErrorOf } from '../sync-task.ts'
-import { LostCommits } from './lost-commits.ts'
+import { LostCommits, type SyncedGroups } from './lost-commits.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
 import { readSourceEnds } from './source-ends.ts'
 
@@ -28,7 +27,7 @@ interface RecoveringLink {
   readonly source: SourceCluster
   readonly configs: LinkConfigs
   readonly health: LinkHealth
-  readonly groupStates: { readonly turns: KeyedQueues }
+  readonly groupStates: SyncedGroups
   readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
   task(name: 'AutoCreateMirror'): SyncTask | undefined
 }
