@@ -285,3 +285,13 @@ test('--version and --help exit with 0', async () => {
   deepStrictEqual((await lockstep(new FakeEngine(), ['--version'])).out, '1.2.3\n')
   strictEqual((await lockstep(new FakeEngine(), ['mirror', '--help'])).code, 0)
 })
+
+test('apply waits for a node that is still taking over as link coordinator', async () => {
+  const engine = new FakeEngine()
+  let refusals = 2
+  Object.defineProperty(engine, 'ready', { get: () => refusals-- <= 0 })
+  const { code, out, err } = await lockstep(engine, ['apply', '-f', 'src/cli/fakes/links.yaml', '--dry-run'])
+  const settled = await lockstep(engine, ['apply', '-f', 'src/cli/fakes/links.yaml', '--dry-run'])
+  deepStrictEqual([code, out, err], [settled.code, settled.out, settled.err])
+  match(out + err, /west/)
+})

@@ -1,4 +1,7 @@
 /** `lockstep apply`: validates all changes that links files call for, prints them and then makes them. */
+
+import { RestFailure } from '../../../admin/rest-failure.ts'
+import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { printableLine } from '../../../core/printable.ts'
 import { readStdin } from '../../argument-file.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -29,11 +32,19 @@ interface Change {
   readonly origin: string
 }
 
+/** A node that has just started may not be the link coordinator yet. */
+const TAKEOVER_MS = 30_000
+
 export const applyLinks: CommandAction<Options> = async (context, _args, options) => {
   const isDry = Boolean(options.dryRun || options.check)
   const timeoutMs = lengthOfTime('--timeout', options.timeout ?? '5m')
   const stdin = options.file.includes('-') ? await readStdin() : ''
-  const { plans, problems } = await planLinks(context.admin, readLinksFiles(options.file, stdin))
+  const files = readLinksFiles(options.file, stdin)
+  const plan = () => planLinks(context.admin, files)
+  const { plans, problems } = await plan().catch(error => {
+    if (!(error instanceof RestFailure && error.status === 503)) throw error
+    return retryWhileAway(plan, { deadlineMs: performance.now() + Math.min(timeoutMs, TAKEOVER_MS) })
+  })
   const changes = plans.flatMap(changesIn)
   const unconfirmed = missingFlags(changes, options)
   const blockers = isDry ? problems : [...problems, ...unconfirmed]
