@@ -161,7 +161,7 @@ test('the overview names the existing topics that block auto-created mirrors', {
   const problem = page.locator('.problem', { hasText: 'Link "clicks": existing topics block auto-created mirrors' })
   await problem.waitFor()
   await assertUsable(page, 'blocked-mirrors')
-  match(String(await problem.textContent()), /already has clicks\.mobile, clicks\.web\. Delete/)
+  match(String(await problem.textContent()), /already has topics for clicks\.mobile, clicks\.web\. Delete/)
   equal(await page.locator('.problem', { hasText: 'Link "clicks": task failing' }).count(), 0)
 })
 
