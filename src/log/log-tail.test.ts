@@ -143,10 +143,15 @@ test('the directory has a version of its own, until a start without the limit ha
   )
 })
 
-test('the cleaner leaves a tail alone', async () => {
+test('the cleaner leaves a tail alone, and what a broker would have in its active segment', async () => {
   const { log } = await filled()
-  log.updateConfig({ ...defaultLogConfig, compacts: true, minCleanableDirtyRatio: 0 })
-  ok(await log.cleaning.dirt(log.logEndOffset))
+  const compacted = { ...defaultLogConfig, compacts: true, minCleanableDirtyRatio: 0 }
+  log.updateConfig(compacted)
+  strictEqual(await log.cleaning.dirt(log.logEndOffset), undefined)
+  for (const rolled of [{ segmentMs: 0 }, { segmentBytes: 4000 }]) {
+    log.updateConfig({ ...compacted, ...rolled })
+    ok(await log.cleaning.dirt(log.logEndOffset))
+  }
   await dropHalf(log)
   strictEqual(await log.cleaning.dirt(log.logEndOffset), undefined)
 })

@@ -39,7 +39,7 @@ export async function dirtOf(
     ),
   )
   const lagBound = await firstWithinLag(contents, dirty)
-  const bound = Math.max(firstDirtyOffset, Math.min(stableOffset, lagBound))
+  const bound = Math.max(firstDirtyOffset, Math.min(stableOffset, lagBound, firstRolledEarly(contents, dirty)))
   // Whole segments only.
   const firstUncleanableOffset = segments.all[segments.indexFor(bound)]?.baseOffset ?? 0
   const cleanable = dirty.filter(({ baseOffset }) => baseOffset < firstUncleanableOffset)
@@ -69,6 +69,24 @@ async function firstWithinLag({ segments, config, environment }: LogContents, di
     if (Number(timestamp < 0n ? segment.createdMs : timestamp) > before) return segment.baseOffset
   }
   return bound
+}
+
+/**
+ * A node with a disk limit rolls smaller segments than the brokers. It must not clean what they still have in their
+ * active segment, or its searches by time would skip records that their consumers receive.
+ */
+function firstRolledEarly({ segments, config, environment }: LogContents, dirty: readonly Segment[]): number {
+  const { segmentBytesMax = Number.POSITIVE_INFINITY, clock } = environment
+  let first = segments.active.baseOffset
+  if (segmentBytesMax >= config.segmentBytes) return first
+  const rolledBeforeMs = clock.nowMs() - Math.min(config.segmentMs, config.maxCompactionLagMs)
+  let bytes = segments.active.sizeBytes
+  for (const segment of dirty.toReversed()) {
+    bytes += segment.sizeBytes
+    if (bytes > config.segmentBytes || segment.createdMs <= rolledBeforeMs) break
+    first = segment.baseOffset
+  }
+  return first
 }
 
 async function overdue({ config, environment }: LogContents, dirty: readonly Segment[]): Promise<number> {
