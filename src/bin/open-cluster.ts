@@ -17,7 +17,7 @@ export async function withCluster<T>(
   use: (cluster: HostCluster) => Promise<T>,
 ): Promise<T> {
   const cluster = await readCommandConfig(commandConfig)
-    .then(properties => new HostCluster(properties.set('bootstrap.servers', bootstrapServer)))
+    .then(properties => clusterOf(properties.set('bootstrap.servers', bootstrapServer), commandConfig))
     .catch(error => Promise.reject(new UsageError(messageOf(error))))
   try {
     // A listener with TLS or SASL closes a plaintext connection without a reason.
@@ -29,5 +29,14 @@ export async function withCluster<T>(
     return await use(cluster)
   } finally {
     await cluster.close()
+  }
+}
+
+/** A command can take two client files, so the error names the one that is invalid. */
+function clusterOf(properties: ReadonlyMap<string, string>, path: string | undefined): HostCluster {
+  try {
+    return new HostCluster(properties)
+  } catch (cause) {
+    throw path === undefined ? cause : new Error(`cannot connect with ${path}. ${messageOf(cause)}`, { cause })
   }
 }
