@@ -5,7 +5,7 @@ import { printableLine } from '../../../core/printable.ts'
 import type { LinkAclData, LinkAclDataList, WithheldAclChange } from '../../../rest/schemas/acls.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printData, printRows, printText, printWarnings } from '../../output.ts'
+import { type Column, printData, printError, printRows, printText, printWarnings } from '../../output.ts'
 
 const COLUMNS: readonly Column<LinkAclData>[] = [
   { heading: 'Principal', key: 'principal', fit: 'section', value: row => row.principal },
@@ -35,7 +35,8 @@ export const listAcls: CommandAction<{ link: string; withheld?: boolean }> = asy
   if (changes === null) printWarnings(context, [UNKNOWN])
   const strangers = [...new Set(data.filter(row => row.has_login === false).map(row => row.principal))]
   if (strangers.length > 0)
-    context.terminal.err(
+    printError(
+      context.terminal,
       `These principals have no SCRAM credentials on this cluster: ${strangers.map(printableLine).join(', ')}\n`,
     )
 }
