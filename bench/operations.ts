@@ -46,7 +46,11 @@ ok(values.mode === 'joined' || values.mode === 'standalone', '--mode must be joi
 const plan = { prefix: 'many', topics: Number(values.topics), partitions: Number(values.partitions) }
 const groups = Number(values.groups)
 const half = Math.floor(plan.topics / 2)
-const IDLE_PAIRS = 4
+const PAIRS = 4
+const ROUNDS = 20
+const ROUND_MS = 1500
+/** The default of `consumer.offset.sync.ms`. */
+const SYNC_MS = 30_000
 const NODE_ID = 1001
 const POLL = {
   timeoutMs: 60_000 + 20 * plan.topics * plan.partitions,
@@ -170,21 +174,28 @@ async function measureRecovery(
   const warm = Math.floor(plan.topics / 10)
   const middle = Math.floor((warm + plan.topics) / 2)
   const paused = namesOf(plan.prefix).slice(warm - 1, warm + 1)
-  const idleWith = async (value: string): Promise<number> => {
-    await limit(value)
+  // An idle link has one round per sync. One full garbage collection costs more than that, so a period has many.
+  const msPerRound = async (hasPoints: boolean): Promise<number> => {
+    await limit(hasPoints ? '900000' : '0')
     await pause(5000)
     const before = cpuSecondsOf(pid)
-    await pause(Number(values.idle) * 1000)
-    return (100 * (cpuSecondsOf(pid) - before)) / Number(values.idle)
+    for (let round = 0; round < ROUNDS; round++) {
+      await rest.call('POST', '/links/far/tasks/ConsumerOffsetSync:run')
+      await pause(ROUND_MS)
+    }
+    const seconds = cpuSecondsOf(pid) - before
+    const link = (await rest.call('GET', '/links/far')) as { recovery_point?: { age_ms: number | null } }
+    strictEqual((link.recovery_point?.age_ms ?? Infinity) < 2 * ROUND_MS, hasPoints)
+    return (1000 * seconds) / ROUNDS
   }
-  // One full garbage collection moves a period by more than the difference, so the periods alternate.
-  let added = 0
-  for (let pair = 0; pair < IDLE_PAIRS; pair++) {
-    const [off, on] = [await idleWith('0'), await idleWith('900000')]
-    report('idle CPU', `${off.toFixed(1)}% without points, ${on.toFixed(1)}% with them`)
-    added += (on - off) / IDLE_PAIRS
+  for (let pair = 0; pair < PAIRS; pair++) {
+    const [off, on] = [await msPerRound(false), await msPerRound(true)]
+    const points = ((100 * (on - off)) / SYNC_MS).toFixed(2)
+    report(
+      'CPU time per sync',
+      `${off.toFixed(0)} ms without points, ${on.toFixed(0)} ms with them: ${points} points of idle CPU`,
+    )
   }
-  report('idle CPU added', `${added.toFixed(1)} points on average`)
   await rest.call('POST', '/links/far/mirrors:pause', { mirror_topic_names: paused })
   const client = await opened.add(ManyPartitions.connect(source.cluster.bootstrap, plan))
   await client.produce(1)
