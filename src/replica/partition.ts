@@ -78,14 +78,16 @@ export class Partition extends Replica {
     return this.tails?.lostRange(this)
   }
 
-  /** Describes the lost range, with the remedy. */
+  /** Describes a range that is lost, or that no in-sync replica has, with the remedy. */
   get loss(): string | undefined {
-    const lost = this.lostRange
-    return (
-      lost &&
-      `no replica has offsets ${lost.from} to ${lost.to - 1} of ${this.name} any more. Delete the mirror and create it ` +
-        `again, or fail over to keep the records from offset ${lost.to} on`
-    )
+    const missing = this.tails?.missingRange(this)
+    if (!missing) return undefined
+    const { from, to, holders } = missing
+    const range = `offsets ${from} to ${to - 1} of ${this.name}`
+    return holders.length > 0
+      ? `only broker ${holders.join(' or ')} may still have ${range}. Restart it, and keep its disk`
+      : `no replica has ${range} any more. Delete the mirror and create it again, or fail over to keep the records ` +
+          `from offset ${to} on`
   }
 
   /** Undefined unless the follower fetches what this node has dropped. */

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import type { NumberedEvent } from '../api/event-api.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { PartitionReplicas, Replication } from '../ports/index.ts'
+import { mirrorHealth } from '../views/mirror-health.ts'
 
 /** The Kafka cluster as its metadata and its followers' fetches show it. */
 interface Brokers {
@@ -226,6 +227,21 @@ test('a broker that is down degrades the mirror, which still follows its source'
   deepEqual([health(), mirror().reason], [['DEGRADED', 'BROKER_OUT_OF_SYNC'], null])
   equal(message(), 'the ISR has 2 of the 3 Kafka replicas. Restart broker 2, which is down')
   await fixture.engine.stop()
+})
+
+test('a reason that covers several partitions names the brokers that each of them lacks', () => {
+  const partitions = [2, 3].map(down => ({
+    replicas: {
+      leader: { id: 101, kind: 'node' } as const,
+      nodes: [101],
+      brokers: [1, down].map(id => ({ id, isInSync: id === 1, isActive: id === 1 })),
+    },
+    report: undefined,
+    leaderError: undefined,
+  }))
+  const [reason] = mirrorHealth({ activity: 'halted', partitions, isCoordinator: true, taskErrors: [] }).reasons
+  deepEqual(reason?.partitions, [0, 1])
+  match(reason?.message ?? '', /Restart brokers 2 and 3, which are down$/)
 })
 
 test('a node that is cut off from the controller knows neither lag nor health', async () => {

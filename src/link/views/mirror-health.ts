@@ -70,8 +70,9 @@ export function mirrorHealth(facts: MirrorFacts): MirrorHealth {
   if (facts.staleReason !== undefined) add(['STALE_METADATA', facts.staleReason])
   else {
     for (const finding of topicFindings(facts)) add(finding)
+    const missing = missingBrokers(facts)
     for (const [index, partition] of facts.activity === 'stopped' ? [] : facts.partitions.entries())
-      for (const finding of partitionFindings(facts, partition)) add(finding).push(index)
+      for (const finding of partitionFindings(facts, partition, missing)) add(finding).push(index)
   }
   const reasons = [...found.values()].sort(bySeverity)
   return { level: reasons[0]?.level ?? (facts.activity === 'following' ? 'HEALTHY' : 'INACTIVE'), reasons }
@@ -124,7 +125,19 @@ function* topicFindings(facts: MirrorFacts): Generator<Finding> {
   if (taskError) yield ['TASK_FAILING', taskFailure(taskError.task, taskError.message)]
 }
 
-function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Generator<Finding> {
+/** One reason stands for many partitions, so its remedy names the brokers that any of them lacks. */
+function missingBrokers({ partitions }: MirrorFacts): BrokerReplica[] {
+  const missing = new Map<number, BrokerReplica>()
+  for (const { replicas } of partitions)
+    for (const broker of replicas?.brokers ?? []) if (!broker.isInSync) missing.set(broker.id, broker)
+  return [...missing.values()].sort((a, b) => a.id - b.id)
+}
+
+function* partitionFindings(
+  mirror: MirrorFacts,
+  partition: PartitionFacts,
+  allMissing: readonly BrokerReplica[],
+): Generator<Finding> {
   const { replicas } = partition
   if (replicas && !replicas.leader) {
     const ids = [...replicas.nodes, ...replicas.brokers.map(({ id }) => id)]
@@ -138,7 +151,7 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
   if (mirror.activity === 'changing') return
   const { reasonKind, reason } = partition.report ?? {}
   if (reasonKind === 'loss' && reason) return yield ['NO_BROKER_IN_SYNC', reason]
-  if (replicas) yield* replicaFindings(replicas)
+  if (replicas) yield* replicaFindings(replicas, allMissing)
   if (mirror.activity !== 'following') return
   if (replicas?.leader?.kind === 'kafka') {
     const remedy =
@@ -156,7 +169,10 @@ function* partitionFindings(mirror: MirrorFacts, partition: PartitionFacts): Gen
   yield* progressFindings(mirror, partition)
 }
 
-function* replicaFindings({ brokers, leader }: PartitionReplicas): Generator<Finding> {
+function* replicaFindings(
+  { brokers, leader }: PartitionReplicas,
+  allMissing: readonly BrokerReplica[],
+): Generator<Finding> {
   const missing = brokers.filter(({ isInSync }) => !isInSync)
   if (brokers.length === 0)
     yield [
@@ -166,13 +182,13 @@ function* replicaFindings({ brokers, leader }: PartitionReplicas): Generator<Fin
   else if (missing.length === brokers.length)
     yield [
       'NO_BROKER_IN_SYNC',
-      `no Kafka broker is in the ISR, so new records do not reach the cluster. ${outOfSync(missing, leader)}`,
+      `no Kafka broker is in the ISR, so new records do not reach the cluster. ${outOfSync(allMissing, leader)}`,
     ]
   else if (missing.length > 0)
     yield [
       'BROKER_OUT_OF_SYNC',
       `the ISR has ${brokers.length - missing.length} of the ${brokers.length} Kafka replicas. ` +
-        `${outOfSync(missing, leader)}`,
+        `${outOfSync(allMissing, leader)}`,
     ]
 }
 

@@ -212,7 +212,7 @@ export class LocalLimit {
     const required = Math.max(1, Math.min(copies, settled.length))
     const inSync = inSyncBrokers(image, assignment)
     if (inSync.length >= required) return undefined
-    const missing = brokers.filter(id => !inSync.includes(id)).join(', ')
+    const missing = brokers.filter(id => !inSync.includes(id)).join(' and broker ')
     return `${name} is on ${inSync.length} of the ${required} in-sync Kafka brokers that it needs. Bring back broker ${missing}`
   }
 

@@ -20,6 +20,13 @@ interface LedReplica extends TailedReplica {
   readonly followerEnds: ReadonlyMap<number, number>
 }
 
+interface MissingRange {
+  readonly from: number
+  readonly to: number
+  /** The Kafka replicas that may still have it, such as one that is down. */
+  readonly holders: readonly number[]
+}
+
 export interface LogTailsOptions extends TailPeers, LocalLimitOptions {
   readonly led: () => Iterable<LedReplica>
   /** Gives up the leadership, and checks the log as a follower. */
@@ -80,14 +87,22 @@ export class LogTails {
     return findTailStart(replica, leader, { ...this.#options, nowMs: this.#options.clock.nowMs() })
   }
 
-  /** The dropped offsets that every Kafka replica has reported not to have. A replica that is down may have them. */
-  lostRange(replica: LedReplica): { readonly from: number; readonly to: number } | undefined {
+  /** The dropped offsets that a Kafka replica needs, while no broker is in sync to serve them. */
+  missingRange(replica: LedReplica): MissingRange | undefined {
     const { log } = replica
     if (!log.tail.isPartial || this.brokers.brokersOf(replica).length > 0) return undefined
-    const ends = [...replica.followerEnds].flatMap(([id, end]) => (isJavaBroker(this.#options.image(), id) ? end : []))
+    const brokers = [...replica.followerEnds].filter(([id]) => isJavaBroker(this.#options.image(), id))
     const to = log.tail.startOffset
-    const isLost = ends.length > 0 && ends.every(end => end >= 0 && end < to)
-    return isLost ? { from: Math.max(log.logStartOffset, ...ends), to } : undefined
+    const { lacking, others = [] } = Object.groupBy(brokers, ([, end]) => (end >= 0 && end < to ? 'lacking' : 'others'))
+    if (!lacking) return undefined
+    const from = Math.max(log.logStartOffset, ...lacking.map(([, end]) => end))
+    return { from, to, holders: others.map(([id]) => id) }
+  }
+
+  /** The dropped offsets that every Kafka replica has reported not to have. */
+  lostRange(replica: LedReplica): MissingRange | undefined {
+    const missing = this.missingRange(replica)
+    return missing?.holders.length === 0 ? missing : undefined
   }
 
   /**
