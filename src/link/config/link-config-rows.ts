@@ -106,7 +106,7 @@ const syncRows = {
     default: 'ALL',
     values: ['ALL', 'SELECTION'],
     doc:
-      "SELECTION creates only the ACLs of the link's topics and groups, and of transactional ids. " +
+      "SELECTION creates only the ACLs of the link's topics, and of their principals' selected groups and transactional ids. " +
       "It leaves out those of the cluster and of the link's own SASL user.",
   }),
   'consumer.offset.sync.enable': booleanRow({

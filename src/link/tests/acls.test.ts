@@ -1,8 +1,10 @@
 /** ACLs follow the source, and only those that a link created are ever deleted by it. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { parseLinkConfigs } from '../config/link-configs.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import type { AclBinding } from '../ports/index.ts'
+import { aclsInScope } from '../tasks/acls/acl-scope.ts'
 
 const everything = JSON.stringify({
   aclFilters: [
@@ -296,4 +298,28 @@ test('the scope SELECTION leaves out the ACLs that would lock out other clients 
   await round(fixture)
   deepEqual(here(fixture).sort(), synced)
   await fixture.engine.stop()
+})
+
+test('the scope SELECTION leaves out the groups and transactional ids of principals that cannot use its topics', () => {
+  const [GROUP, TRANSACTIONAL_ID] = [3, 5]
+  const all = JSON.stringify({ groupFilters: [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }] })
+  const { configs } = parseLinkConfigs(
+    new Map([
+      ['bootstrap.servers', 'west:9092'],
+      ['consumer.offset.group.filters', all],
+    ]),
+  )
+  const others = [
+    acl('User:hr', 'pay'),
+    acl('User:hr', 'payroll', { resourceType: GROUP }),
+    acl('User:hr', 'payer', { resourceType: TRANSACTIONAL_ID }),
+    acl('User:shop', 'billing', { resourceType: GROUP }),
+  ]
+  const scopeWith = (...ofOrders: ReturnType<typeof acl>[]) =>
+    [...aclsInScope([...ofOrders, ...others], { configs, mirrored: ['orders'], users: [] })].map(
+      ({ resourceName }) => resourceName,
+    )
+  deepEqual(scopeWith(acl('User:shop', 'orders')), ['orders', 'billing'])
+  deepEqual(scopeWith(acl('User:*', 'orders')), ['orders', 'payroll', 'payer', 'billing'])
+  deepEqual(scopeWith(), ['payroll', 'payer', 'billing'])
 })

@@ -39,27 +39,49 @@ export interface AclScope {
   readonly users: readonly string[]
 }
 
-/** An ACL does not say which transactional ids belong to a topic, so all of them count. Cluster ACLs never do. */
+/**
+ * An ACL does not say which groups and transactional ids belong to a topic. Unless a filter names them, those of the
+ * topics' principals count. Cluster ACLs never do.
+ */
 export function aclsInScope(acls: readonly AclBinding[], { configs, mirrored, users }: AclScope): Set<AclBinding> {
   const topics = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
   // A group that has moved is excluded from the offset sync, and still needs its ACLs.
   const groups = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters').filter(isInclude)
   const names = new Set(mirrored)
   const own = linkOnlyPrincipals(users, acls, configs.must('mirror.produce.forwarding.enable'))
+  const ofTopics = acls.filter(
+    acl =>
+      aclResourceTypes[acl.resourceType] === 'TOPIC' &&
+      (names.has(acl.resourceName) ||
+        overlaps(topics, acl) ||
+        (isWide(acl) && mirrored.some(each => covers(acl, each)))),
+  )
+  const mayUseTopics = usersOf(ofTopics, mirrored)
+  const named = groups.filter(({ name }) => name !== '*')
   const isInScope = (acl: AclBinding): boolean => {
-    const { resourceName: name } = acl
     const type = aclResourceTypes[acl.resourceType]
-    if (own.has(acl.principal)) return false
-    if (type === 'GROUP') return groups.length === 0 || overlaps(groups, acl)
-    if (type !== 'TOPIC') return type === 'TRANSACTIONAL_ID'
-    return names.has(name) || overlaps(topics, acl) || (isWide(acl) && mirrored.some(each => covers(acl, each)))
+    if (type !== 'GROUP') return type === 'TRANSACTIONAL_ID' && mayUseTopics(acl)
+    return overlaps(named, acl) || (mayUseTopics(acl) && (groups.length === 0 || overlaps(groups, acl)))
   }
-  const found = new Set(acls.filter(isInScope))
-  // An ALLOW on a prefix reaches beyond the selection, so it must not lose the DENY entries that limit it there.
-  const wide = [...found].filter(acl => isWide(acl) && !isDeny(acl))
+  const found = new Set([...ofTopics, ...acls.filter(isInScope)].filter(acl => !own.has(acl.principal)))
+  // An ALLOW on a prefix or for all users reaches beyond the selection, so it must not lose the DENY entries that limit it.
+  const wide = [...found].filter(acl => (isWide(acl) || !isOneUser(acl)) && !isDeny(acl))
   for (const acl of acls) if (isDeny(acl) && wide.some(allow => limits(acl, allow))) found.add(acl)
   return found
 }
+
+/** A principal is left out only on evidence. A topic without an ACL may be open, and a user may belong to a group. */
+function usersOf(ofTopics: readonly AclBinding[], mirrored: readonly string[]): (acl: AclBinding) => boolean {
+  const allows = ofTopics.filter(acl => !isDeny(acl))
+  const principals = new Set(allows.map(({ principal }) => principal))
+  const { wide = [], literal = [] } = Object.groupBy(ofTopics, acl => (isWide(acl) ? 'wide' : 'literal'))
+  const closed = new Set(literal.map(({ resourceName }) => resourceName))
+  const isKnown =
+    allows.every(isOneUser) && mirrored.every(name => closed.has(name) || wide.some(acl => covers(acl, name)))
+  return acl => !isKnown || !isOneUser(acl) || principals.has(acl.principal)
+}
+
+const isOneUser = ({ principal }: AclBinding): boolean => principal.startsWith('User:') && principal !== 'User:*'
 
 const isInclude = ({ filterType }: NameFilter): boolean => filterType === 'INCLUDE'
 
