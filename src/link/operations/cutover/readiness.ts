@@ -202,7 +202,7 @@ function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number, preview: reado
       )
     }
     const records = view.lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
-    const text = `The last known lag is ${records} records. The mirror was last in sync ${durationText(view.lagMs)} ago`
+    const text = `The last known lag is ${records} record${records === 1 ? '' : 's'}. The mirror was last in sync ${durationText(view.lagMs)} ago`
     if (view.lagMs > maxLagMs) return finding('FAILED', topic, `${text} (limit ${durationText(maxLagMs)}).`)
     if (unconfirmed.has(topic)) return finding('WARNING', topic, `${text}, but the source has not confirmed that.`)
     return records > 0 ? finding('INFO', topic, `${text}.`) : []

@@ -95,17 +95,17 @@ async function checkPermissions(client: KafkaClient, mode: ClientModeSettings, r
   if (onTopics.length > 0)
     report.push(
       finding(
-        'WARNING',
+        'INFO',
         'destination',
-        `the principal of this node lacks ${operationsOf(onTopics)} on some topics. It needs that on every mirror topic`,
+        `The principal of this node has ${operationsOf(onTopics)} on selected topics at most. Each mirror topic needs that.`,
       ),
     )
   if ((await missingOnGroup(client, ANY_NAME)).length > 0)
     report.push(
       finding(
-        'WARNING',
+        'INFO',
         'destination',
-        'the principal of this node lacks READ on some groups. It needs that on every group whose offsets are synced',
+        'The principal of this node has READ on selected groups at most. Each synced group needs that.',
       ),
     )
 }
