@@ -9,6 +9,7 @@ import { type SelectionOptions, selectionConfigs } from '../cli/selection-option
 import { UsageError } from '../cli/usage-error.ts'
 import { formatYaml } from '../cli/yaml-output.ts'
 import { messageOf } from '../core/errors.ts'
+import { shellWord } from '../core/shell-words.ts'
 import { linkNameProblem } from '../link/config/topic-rules.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
@@ -97,6 +98,9 @@ function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination
   const { topics = ['*'], groups = ['*'] } = options
   return {
     purpose: choiceOf('--for', options.for ?? 'migration', purposes),
+    again: ['lockstep', ...process.argv.slice(2).filter(word => word !== '--force'), '--force']
+      .map(shellWord)
+      .join(' '),
     link,
     mode,
     nodes,

@@ -7,14 +7,13 @@ import { singleLine } from '../cli/text-width.ts'
 import { byteText, counted, grouped, orUnknown } from '../cli/words.ts'
 import { durationText } from '../core/duration-text.ts'
 import { listed } from '../core/listed.ts'
-import { grantCommands, grantOptions, type Side } from '../plan/files/grant-script.ts'
+import { grantCommands, grantOptions, SIDES } from '../plan/files/grant-script.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { ClusterScan } from '../plan/scan/cluster-scan.ts'
 import { type TopicInventory, total } from '../plan/scan/topic-inventory.ts'
 
 type Facts = (readonly [string, string])[]
 
-const SIDES: readonly Side[] = ['source', 'destination']
 const COMMANDS_SHOWN = 10
 
 const rounded = (value: number | undefined): number | null =>
@@ -129,6 +128,7 @@ function modeFacts(plan: Plan): Facts {
   const { nodes, memoryBytes, diskBytes, copyMs, fill } = plan.estimates
   const disk =
     diskBytes === 0 ? 'no disk' : diskBytes === undefined ? 'a disk of unknown size' : `${byteText(diskBytes)} of disk`
+  const isGuess = plan.choice.mode === 'joined' && plan.estimates.writeBytesPerSecond === undefined
   const time =
     copyMs === Infinity
       ? 'never ends'
@@ -137,7 +137,7 @@ function modeFacts(plan: Plan): Facts {
     ['Mode', `${plan.choice.mode}. ${plan.choice.reason}`],
     [
       'Nodes',
-      `${nodes}${nodes > 1 ? ', of which one is spare' : ''}, with ${memoryBytes / 2 ** 30} GiB of memory and ${disk}${nodes > 1 ? ' each' : ''}`,
+      `${nodes}${nodes > 1 ? ', of which one is spare' : ''}, with ${memoryBytes / 2 ** 30} GiB of memory and ${disk}${nodes > 1 ? ' each' : ''}${isGuess ? '. The disk size is a default, because the write rate is unknown.' : ''}`,
     ],
     ['First copy', time],
     ['Extra bytes', fill ? orUnknown(fill.bytes, bytes => `about ${byteText(bytes)} per replica`) : 'none'],

@@ -46,7 +46,7 @@ function unknowns(plan: Facts): Finding[] {
       plan.hidesTopics || grants.source.some(({ resource }) => resource === 'GROUP'),
       'WARNING',
       'unknown',
-      'The source hides what the principal may not describe. For a complete inventory, grant the missing permissions and repeat this command with --force.',
+      'The source hides what the principal may not describe. For a complete inventory, grant the missing permissions and plan again, as step 1 of the runbook does.',
     ),
     ...unknown('The source did not report the size of', ({ bytes }) => bytes === undefined),
     ...unknown('Tiered storage hides the size of', ({ isTiered }) => isTiered),

@@ -22,6 +22,8 @@ export interface NodeAddress {
 
 export interface PlanRequest {
   readonly purpose: (typeof purposes)[number]
+  /** The shell command that replaces this plan. */
+  readonly again: string
   readonly link: string
   readonly source: ClusterAccess
   /** Undefined if a standalone node is to be the destination. */

@@ -1,15 +1,17 @@
-/** The `kafka-acls` commands that add the missing permissions. */
+/** The `kafka-acls` commands that add the missing permissions, and those that revoke them. */
 import { operationWord, shellWord } from '../../core/shell-words.ts'
 import type { Plan } from '../plan.ts'
+import type { ClusterScan } from '../scan/cluster-scan.ts'
 import type { Grant } from '../scan/missing-grants.ts'
 
-export type Side = 'source' | 'destination'
+export const SIDES = ['source', 'destination'] as const
+export type Side = (typeof SIDES)[number]
 
 const NAMES_PER_COMMAND = 100
 
 /** The clusters at which ACLs are missing. IAM policies take their place. */
 export const sidesToGrant = (plan: Plan): Side[] =>
-  (['source', 'destination'] as const).filter(side => plan.grants[side].length > 0 && !plan[side]?.usesIam)
+  SIDES.filter(side => plan.grants[side].length > 0 && !plan[side]?.usesIam)
 
 /** The options that select operations and resources. Grants that differ only in their name share a command. */
 export function grantOptions(grants: readonly Grant[]): string[] {
@@ -39,28 +41,71 @@ export function grantOptions(grants: readonly Grant[]): string[] {
 export const adminFileOf = (side: Side): string => `${side.toUpperCase()}_ADMIN_FILE`
 
 /** The commands refer to a shell variable with the client file of an administrator. */
-export function grantCommands(plan: Plan, side: Side): string[] {
+export function grantCommands(plan: Plan, side: Side, action = '--add'): string[] {
   const { access, principal } = plan[side] ?? plan.source
   const user =
     principal === undefined ? `"\${${side.toUpperCase()}_PRINCIPAL:?set it to User:NAME}"` : shellWord(principal)
   const start = `kafka-acls --bootstrap-server ${shellWord(access.bootstrapServers)} --command-config "$${adminFileOf(side)}"`
-  return grantOptions(plan.grants[side]).map(options => `${start} --add --allow-principal ${user} ${options}`)
+  return grantOptions(plan.grants[side]).map(options => `${start} ${action} --allow-principal ${user} ${options}`)
 }
 
-/** The grants of an earlier script stay as comments, because the operator may have to undo them. */
-export function grantScript(plan: Plan, earlierScript: string): string {
-  const earlier = new Set(earlierScript.match(/"\$tool" .*/g))
-  const sides = sidesToGrant(plan)
-  const usage = `usage: sh grants.sh ${sides.map(adminFileOf).join(' ')}`
-  return [
+/** The source hides from a principal what it may not describe, so a plan with such grants may be incomplete. */
+export const plansAgain = (plan: Plan): boolean => sidesToGrant(plan).includes('source')
+
+const TOOL = 'tool=$(command -v kafka-acls.sh || echo kafka-acls)'
+
+const argumentLines = (script: string, sides: readonly Side[]): string[] =>
+  sides.map(
+    (side, index) => `${adminFileOf(side)}=\${${index + 1}:?usage: sh ${script} ${sides.map(adminFileOf).join(' ')}}`,
+  )
+
+const toolCommands = (plan: Plan, action?: string): string[] =>
+  sidesToGrant(plan)
+    .flatMap(side => grantCommands(plan, side, action))
+    .map(command => command.replace('kafka-acls', '"$tool"'))
+
+export const grantScript = (plan: Plan): string =>
+  [
     '#!/bin/sh',
     '# Each command names only resources that are closed to the principal already, so it locks out no other client.',
-    '# A grant does not override a DENY. To undo one, repeat it with --remove in place of --add.',
+    '# A grant does not override a DENY. uninstall.sh revokes these grants.',
     'set -e',
-    ...sides.map((side, index) => `${adminFileOf(side)}=\${${index + 1}:?${usage}}`),
-    'tool=$(command -v kafka-acls.sh || echo kafka-acls)',
-    ...sides.flatMap(side => grantCommands(plan, side)).map(command => command.replace('kafka-acls', '"$tool"')),
-    ...[...earlier].map(command => `# From an earlier plan: ${command}`),
+    ...argumentLines('grants.sh', sidesToGrant(plan)),
+    TOOL,
+    ...toolCommands(plan),
+    ...(plansAgain(plan) ? [`cd ${shellWord(process.cwd())}`, `exec ${plan.request.again}`] : []),
     '',
   ].join('\n')
+
+export const uninstallCommand = ({ access }: ClusterScan, adminFile: string): string =>
+  `lockstep uninstall --bootstrap-server ${shellWord(access.bootstrapServers)}` +
+  (access.file === undefined ? '' : ` --command-config ${adminFile}`)
+
+export interface UninstallScript {
+  /** The clusters whose administrator's file it takes. */
+  readonly sides: readonly Side[]
+  readonly text: string
+}
+
+const REVOCATIONS = '# The grants that this plan and earlier ones have proposed.\n'
+
+/** Undefined if no plan in this directory has proposed a grant. A later plan no longer finds the granted ones missing. */
+export function uninstallScript(plan: Plan, earlierScript: string): UninstallScript | undefined {
+  const { destination } = plan
+  const earlier = earlierScript.split(REVOCATIONS).slice(1).join(REVOCATIONS)
+  const added = toolCommands(plan, '--remove --force').map(command => `${command}\n`)
+  const revocations = earlier + added.filter(command => !earlier.includes(command)).join('')
+  if (revocations === '') return undefined
+  const uninstall = destination ? uninstallCommand(destination, `"$${adminFileOf('destination')}"`) : ''
+  const sides = SIDES.filter(side => (uninstall + revocations).includes(`"$${adminFileOf(side)}"`))
+  const head = [
+    '#!/bin/sh',
+    'set -e',
+    ...argumentLines('uninstall.sh', sides),
+    TOOL,
+    ...(destination
+      ? ['# This fails while a node runs or a link exists, which still need their grants.', uninstall]
+      : []),
+  ]
+  return { sides, text: `${head.join('\n')}\n${REVOCATIONS}${revocations}` }
 }

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import type { Plan } from '../plan.ts'
-import { grantScript, sidesToGrant } from './grant-script.ts'
+import { grantScript, sidesToGrant, uninstallScript } from './grant-script.ts'
 import { helmValues } from './helm-values.ts'
 import { linkEntry } from './link-entry.ts'
 import { BROKER_FILE, nodeProperties, propertiesText, restUrlOf } from './node-properties.ts'
@@ -12,7 +12,8 @@ import { nodeFileOf, runbook } from './runbook.ts'
 export type FormatYaml = (data: object, comment: string) => string
 
 /** A plan writes these again. It never replaces the secret key or the users, which running nodes depend on. */
-const GENERATED = /^(RUNBOOK\.md|links\.yaml|values\.yaml|context\.json|grants\.sh|node(-\d+)?\.properties)$/
+const GENERATED =
+  /^(RUNBOOK\.md|links\.yaml|values\.yaml|context\.json|(grants|uninstall)\.sh|node(-\d+)?\.properties)$/
 
 /** The files of an earlier plan, which the operator may have edited. */
 export async function earlierFiles(directory: string): Promise<string[]> {
@@ -41,9 +42,9 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
     password: `\${file:${join(directory, 'users')}:${user}}`,
     cluster: plan.destination?.clusterId,
   }
-  const earlierScript = await readFile(join(directory, 'grants.sh'), 'utf8').catch(() => '')
+  const uninstall = uninstallScript(plan, await readFile(join(directory, 'uninstall.sh'), 'utf8').catch(() => ''))
   const files = new Map([
-    ['RUNBOOK.md', runbook(plan, place, shownDirectory)],
+    ['RUNBOOK.md', runbook(plan, { place, shownDirectory, uninstall })],
     ...plan.nodes.map(
       (node, index) => [nodeFileOf(plan, index), propertiesText(nodeProperties(plan, node, place))] as const,
     ),
@@ -53,9 +54,8 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
     ],
     ['values.yaml', formatYaml(helm.values, helm.comment)],
     ['context.json', `${JSON.stringify(context, null, 2)}\n`],
-    ...(sidesToGrant(plan).length > 0 || earlierScript
-      ? [['grants.sh', grantScript(plan, earlierScript)] as const]
-      : []),
+    ...(sidesToGrant(plan).length > 0 ? [['grants.sh', grantScript(plan)] as const] : []),
+    ...(uninstall ? [['uninstall.sh', uninstall.text] as const] : []),
   ])
   for (const name of await earlierFiles(directory)) if (!files.has(name)) await rm(join(directory, name))
   for (const [name, text] of files) await writeFile(join(directory, name), text)

@@ -4,7 +4,7 @@ import { listed } from '../../core/listed.ts'
 import { shellWord } from '../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
 import type { Plan } from '../plan.ts'
-import { adminFileOf, sidesToGrant } from './grant-script.ts'
+import { adminFileOf, plansAgain, SIDES, sidesToGrant, type UninstallScript, uninstallCommand } from './grant-script.ts'
 import {
   BROKER_FILE,
   kafkaAddressOf,
@@ -20,9 +20,15 @@ interface Step {
   readonly parts: readonly (string | false | undefined)[]
 }
 
-interface Writing {
-  readonly plan: Plan
+interface PlanFiles {
   readonly place: PlanPlace
+  /** The directory as the operator has typed it. */
+  readonly shownDirectory: string
+  readonly uninstall: UninstallScript | undefined
+}
+
+interface Writing extends PlanFiles {
+  readonly plan: Plan
   /** A file of the plan, as a shell word. */
   readonly file: (name: string) => string
   /** A command that is sent to the nodes. */
@@ -37,13 +43,13 @@ const block = (...lines: string[]): string => ['```sh', ...lines, '```'].join('\
 /** Names from a cluster stay text in Markdown. */
 const plain = (text: string): string => text.replace(/[\p{Cc}]/gu, ' ').replace(/[<>`*[\]]/g, '\\$&')
 
-/** `shownDirectory` is the directory as the operator has typed it. */
-export function runbook(plan: Plan, place: PlanPlace, shownDirectory: string): string {
+export function runbook(plan: Plan, files: PlanFiles): string {
   const { request, source, choice, findings } = plan
-  const file = (name: string): string => shellWord(join(shownDirectory, name).replace(/^(?![./])(?=-|[^/]*$)/, './'))
+  const file = (name: string): string =>
+    shellWord(join(files.shownDirectory, name).replace(/^(?![./])(?=-|[^/]*$)/, './'))
   const writing = {
+    ...files,
     plan,
-    place,
     file,
     lockstep: (words: string) => `lockstep ${words} --context ${file('context.json')}`,
   }
@@ -72,19 +78,21 @@ const destinationOf = ({ destination, nodes: [node] }: Plan): string =>
 
 function grantStep({ plan, file }: Writing): Step[] {
   const sides = sidesToGrant(plan)
-  const iam = (['source', 'destination'] as const).filter(side => plan.grants[side].length > 0 && plan[side]?.usesIam)
+  const iam = SIDES.filter(side => plan.grants[side].length > 0 && plan[side]?.usesIam)
   if (sides.length + iam.length === 0) return []
   const parts = [
     sides.length > 0 &&
       `Read the script, which needs Kafka's \`kafka-acls\`. Pass it an administrator's client file for the ${sides.join(' and for the ')}.`,
     sides.length > 0 && block(`sh ${file('grants.sh')} ${sides.map(adminFileOf).join(' ')}`),
-    plan.source.acls === undefined &&
-      plan.sourceAllowsEveryone !== false &&
-      'The source has hidden its ACLs, so more permissions may be missing. Repeat `lockstep plan` with `--force`, and continue with the new runbook.',
+    plansAgain(plan) &&
+      'The script then plans again with what the source has hidden so far, and replaces these files. **Continue with the new runbook.**',
     ...iam.map(
       side =>
         `Add the actions in ${side === 'source' ? 'docs/sources.md' : 'docs/client-mode.md'} to the IAM policy for the ${side}.`,
     ),
+    ...(iam.includes('source')
+      ? ['Then plan again, and continue with the new runbook.', block(plan.request.again)]
+      : []),
   ]
   return [{ title: 'Grant the missing permissions', parts }]
 }
@@ -127,7 +135,7 @@ function startStep({ plan, place, file }: Writing): Step {
       .filter(Boolean)
       .join(' '),
     block(`lockstep server --config ${file(nodeFileOf(plan, 0))} --check`),
-    `Start ${nodes.length === 1 ? 'the node in a terminal of its own' : `the nodes on ${listed(nodes.map(({ host }) => host))}`}, and wait for \`the node is ready\`. For a service, see docs/installation.md, or use \`values.yaml\` with Helm.`,
+    `Start ${nodes.length === 1 ? 'the node in a terminal of its own' : `the nodes on ${listed([...new Set(nodes.map(({ host }) => host))])}`}, and wait for \`the node is ready\`. For a service, see docs/installation.md, or use \`values.yaml\` with Helm.`,
     ...nodes.map((_, index) => block(`lockstep server --config ${file(nodeFileOf(plan, index))}`)),
   ]
   return { title: nodes.length === 1 ? 'Start the node' : 'Start the nodes', parts }
@@ -139,7 +147,9 @@ function linkStep({ plan, lockstep, file }: Writing): Step {
   const parts = [
     block(lockstep(`apply -f ${file('links.yaml')}`)),
     `The link copies the topics, and syncs their ${synced}. Follow it at ${node && restUrlOf(plan, node)}/, as the user in \`users\`.` +
-      (plan.choice.mode === 'client' ? ' Read a mirror only once it is `HEALTHY`.' : ''),
+      (plan.choice.mode === 'client'
+        ? ` Read a mirror only once \`${lockstep('mirror list')}\` shows no warning about it.`
+        : ''),
   ]
   return { title: 'Create the link', parts }
 }
@@ -170,24 +180,21 @@ function cutoverStep({ plan, lockstep }: Writing): Step {
   return { title: 'Cut over', parts }
 }
 
-function finishStep({ plan, lockstep }: Writing): Step {
+function finishStep({ plan, lockstep, file, uninstall }: Writing): Step {
   const { request, destination, choice, nodes } = plan
-  const { bootstrapServers = '', file: clientFile } = destination?.access ?? {}
-  const admin = clientFile && adminFileOf('destination')
   const parts = [
-    'Delete the link once you will not return, and the web UI reports no stranded records.',
+    'Delete the link once you will not return, and the mirror list shows no stranded records.',
     block(lockstep(`link delete ${request.link}`)),
     destination &&
       choice.mode === 'joined' &&
       nodes.length > 1 &&
       'Drain and unregister all nodes but one (docs/joining.md).',
     destination && "Stop Lockstep, and remove its topics from the destination with an administrator's client file.",
-    destination &&
-      block(
-        `lockstep uninstall --bootstrap-server ${shellWord(bootstrapServers)}${admin ? ` --command-config ${admin}` : ''}`,
-      ),
-    plan.blocksWrites &&
-      'Revoke what you granted to the link and the nodes, especially ALTER on the cluster. `grants.sh` lists the grants that a plan has proposed.',
+    uninstall && 'The script revokes the grants of `grants.sh` as well. Delete the lines of those that you still need.',
+    uninstall
+      ? block(`sh ${file('uninstall.sh')} ${uninstall.sides.map(adminFileOf).join(' ')}`)
+      : destination && block(uninstallCommand(destination, adminFileOf('destination'))),
+    plan.blocksWrites && !uninstall && "Revoke the link's permissions, especially ALTER on the source cluster.",
   ]
   return { title: 'Finish', parts }
 }

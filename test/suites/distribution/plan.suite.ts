@@ -118,20 +118,32 @@ const wordsIn = (text: string): number => text.split(/\s+/).length
 /** Runs the blocks in order. `before` can act ahead of a command. */
 async function follow(directory: string, report: string, before: (command: string) => Promise<unknown>): Promise<void> {
   const file = join(folder, directory, 'RUNBOOK.md')
-  const commands = blocksOf(file).map(({ text }) => text)
-  const words = wordsIn(`${await readFile('README.md', 'utf8')} ${report} ${await readFile(file, 'utf8')}`)
-  ok(1 + commands.length <= 8 && words <= 3000, `${1 + commands.length} commands and ${words} words`)
-  for (const written of commands) {
-    const command = written
-      .replace(/(SOURCE|DESTINATION)_ADMIN_FILE/g, 'admin.properties')
-      .replace('BROKER_PROPERTIES', join(destination.node(1).dataDirectory, '../server.properties'))
+  const commandsOfRunbook = () =>
+    blocksOf(file).map(({ text }) =>
+      text
+        .replace(/(SOURCE|DESTINATION)_ADMIN_FILE/g, 'admin.properties')
+        .replace('BROKER_PROPERTIES', join(destination.node(1).dataDirectory, '../server.properties')),
+    )
+  const read = [await readFile('README.md', 'utf8'), report]
+  const [firstStep = ''] = (await readFile(file, 'utf8')).split('## 2.')
+  const plansAgain = firstStep.includes('Continue with the new runbook')
+  if (plansAgain) {
+    const output = await run(commandsOfRunbook()[0] ?? '')
+    read.push(firstStep, output.slice(output.indexOf('Checking the')))
+    doesNotMatch(output, /Size +unknown|complete inventory|Missing permissions/)
+  }
+  const commands = commandsOfRunbook()
+  const count = (plansAgain ? 2 : 1) + commands.length
+  const words = wordsIn([...read, await readFile(file, 'utf8')].join(' '))
+  ok(count <= 8 && words <= 3000, `${count} commands and ${words} words`)
+  for (const command of commands) {
     await before(command)
     if (/^lockstep server \S+ \S+$/.test(command)) {
       await run(`${command} > node.log 2>&1 &`)
       await eventually(async () => match(await readFile(join(folder, 'node.log'), 'utf8'), /the node is ready/), WAIT)
     } else if (command.startsWith('lockstep cutover')) await eventually(() => run(command), WAIT)
     else {
-      if (command.startsWith('lockstep uninstall')) await stopNode()
+      if (command.includes('uninstall')) await stopNode()
       await run(command)
     }
   }
@@ -192,10 +204,9 @@ test('20 topics migrate in client mode with 8 commands, and no other client is l
     ['alice', 'shop.topic-19'],
   ] as const)
     deepStrictEqual(await sideAs(source, user).consume(topic), await there.consume(topic))
-  doesNotMatch(JSON.stringify(await stateOf(here)), /User:carol/)
-  const again = `${planCommand(`${toDestination('new.properties')} ${options} --force`)} || echo "exit $?"`
-  match(await run(again), /^(?!.*Missing permissions).*FAILED +The destination already has shop\.topic-0,.*exit 3/s)
-  match(await readFile(join(folder, 'migration/grants.sh'), 'utf8'), /^# From an earlier plan: .*User:carol/m)
+  for (const side of [there, here]) doesNotMatch(JSON.stringify(await stateOf(side)), /User:(carol|lockstep),/)
+  const again = `${planCommand(`${toDestination('admin.properties')} ${options} --force`)} || echo "exit $?"`
+  match(await run(again), /FAILED +The destination already has shop\.topic-0,.*exit 3/s)
 })
 
 test('the runbook for a standalone node fails over', { skip }, async () => {
