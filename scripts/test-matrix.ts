@@ -116,7 +116,7 @@ async function runSuite({ suite, combinations }: PlannedRun): Promise<void> {
     {
       env: {
         // The node keeps a tail that is far smaller than the topics.
-        LOCKSTEP_LOCAL_BYTES: '65536',
+        LOCKSTEP_LOCAL_BYTES: String(suite.localBytes ?? 65_536),
         ...process.env,
         LOCKSTEP_DESTINATION_VERSION: destination,
         LOCKSTEP_DESTINATION_SHAPE: shape,

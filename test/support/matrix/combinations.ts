@@ -21,6 +21,8 @@ export interface MatrixSuite {
    * `from Kafka VERSION`.
    */
   readonly isExhaustive?: true
+  /** Replaces the node's usual disk limit. */
+  readonly localBytes?: number
   /** Why it has nothing to say about such clusters; undefined = it has. */
   readonly unfit?: (combination: Combination) => string | undefined
 }
@@ -57,7 +59,8 @@ export const matrixSuites: readonly MatrixSuite[] = [
   { name: 'kill-loop' },
   { name: 'clients' },
   { name: 'source-brokers' },
-  { name: 'verify' },
+  // It alters a small mirror on the node's disk, so only the large ones may be dropped.
+  { name: 'verify', localBytes: 1024 * 1024 },
   { name: 'incidents' },
   { name: 'group-sync' },
   { name: 'shapes' },
