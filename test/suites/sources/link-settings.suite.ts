@@ -1,6 +1,6 @@
 // Settings of links over a real Kafka: every link error by its name, preflights, what heals by itself or by a change,
 // throttles, deletion.
-import { deepStrictEqual, doesNotMatch, match, ok, rejects, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -241,15 +241,9 @@ test('without the key of its secrets a link is FAILED and says so, and its mirro
   await node.stop()
   await writeFile(keyFile, `${Buffer.alloc(32, 7).toString('base64')}\n`)
   await node.start()
-  if (chosenDestination()) {
-    // It leaves the links of the cluster to other nodes then, and there is none.
-    const unkept = /lockstep\.secret\.key\.file of this node does not have/
-    await eventually(() => rejects(node.rest.call('GET', '/links/sealed'), unkept))
-  } else {
-    const blind = await link.waitForState('FAILED')
-    strictEqual(blind.link_error, 'AUTHENTICATION_ERROR')
-    match(blind.link_error_message ?? '', /was encrypted with key [0-9a-f]+, which this node does not have/)
-  }
+  const blind = await link.waitForState('FAILED')
+  strictEqual(blind.link_error, 'AUTHENTICATION_ERROR')
+  match(blind.link_error_message ?? '', /was encrypted with key [0-9a-f]+, which this node does not have/)
   await node.stop()
   await writeFile(keyFile, key)
   await node.start()
