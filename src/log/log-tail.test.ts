@@ -117,6 +117,38 @@ for (const [name, change] of Object.entries(changes))
     ok(interruptions > 10)
   })
 
+test('a drop flushes no records, and leaves no gap if the power fails while they are not durable', async () => {
+  let interruptions = 0
+  for (let isDone = false; !isDone; interruptions++)
+    for (let seed = 0; seed < 4; seed++) {
+      const { fs, log } = await filled()
+      await dropHalf(log)
+      const { flushedOffset } = log
+      const random = seededRandom(8)
+      for (let round = 0; round < 30; round++) {
+        const [first, leaderEpoch] = [log.logEndOffset, 2]
+        await log.appendMirror(randomBatches(random, { first, leaderEpoch }), { leaderEpoch, expectedEndOffset: first })
+      }
+      const batches = await localBatches(log)
+      const lastOperation = fs.operations + interruptions
+      fs.failWhen = () => (fs.operations > lastOperation ? systemError('EIO', 'drop') : undefined)
+      isDone = await dropHalf(log).then(
+        () => true,
+        () => false,
+      )
+      if (isDone) deepStrictEqual([log.flushedOffset, log.tail.startOffset > flushedOffset], [flushedOffset, true])
+      fs.failWhen = () => undefined
+      fs.crash(seededRandom(4 * interruptions + seed))
+      const found = (await open(fs)).log
+      const { logStartOffset, logEndOffset, tail } = found
+      const kept = batches.filter(({ baseOffset }) => baseOffset >= tail.startOffset && baseOffset < logEndOffset)
+      deepStrictEqual([logStartOffset, await localBatches(found)], [START, kept], `${seed} after ${interruptions}`)
+      ok(tail.isPartial || (!isDone && logEndOffset === START))
+      if (isDone) strictEqual(tail.startOffset, log.tail.startOffset)
+    }
+  ok(interruptions > 10)
+})
+
 test('a tail that has lost a file is emptied, so that it is fetched again', async () => {
   for (const file of ['lockstep-dropped', 'leader-epoch-checkpoint', 'first segment']) {
     const { fs, store, log } = await filled()

@@ -67,8 +67,9 @@ export class LogTail {
       const condemned = this.#oldest(limit, bytes)
       const kept = contents.segments.all[condemned.length]
       if (condemned.length === 0 || !kept) return
-      await writer.whenTidy(async recoveryPoint => {
-        await contents.saveInventory(kept.baseOffset, recoveryPoint)
+      await writer.alone(async () => {
+        await contents.saveInventory(kept.baseOffset, writer.checkpointState.recoveryPoint)
+        // The condemned segments may not be durable. Recovery must ignore them before a snapshot can vouch for them.
         await contents.dropped.add(condemned, kept.baseOffset)
         // A read in progress may lack the aborted transactions of these segments, and a cleaning must end.
         contents.rewrites++

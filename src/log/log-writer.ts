@@ -83,18 +83,13 @@ export class LogWriter {
     return this.#flusher.exclusive(work)
   }
 
-  /** Part of a change: makes the closed segments durable, and runs `work` with the recovery point while no flush runs. */
-  whenTidy(work: (recoveryPoint: number) => Promise<void>): Promise<void> {
-    return this.alone(async () => {
-      if (!this.#isTidy) await this.#flushPass()
-      await work(this.#recoveryPointBelow())
-    })
-  }
-
-  /** Segments that it rolled are made durable in the background. */
+  /**
+   * Segments that it rolled are made durable in the background. Those of a tail wait for the next flush: during a
+   * backfill, most of them are dropped before that, and a drop would have to wait for their flush.
+   */
   async append<T>(work: () => Promise<T>): Promise<T> {
     const result = await this.change(work)
-    if (this.#contents.rolled.size > 0) this.flush().catch(() => {})
+    if (this.#contents.rolled.size > 0 && !this.#contents.isPartial) this.flush().catch(() => {})
     return result
   }
 
