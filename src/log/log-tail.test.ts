@@ -130,9 +130,10 @@ test('a drop flushes no records, and leaves no gap if the power fails while they
         await log.appendMirror(randomBatches(random, { first, leaderEpoch }), { leaderEpoch, expectedEndOffset: first })
       }
       const batches = await localBatches(log)
+      const limit = log.tail.sizes.filter(({ baseOffset }) => baseOffset > flushedOffset)[seed % 2]?.baseOffset ?? 0
       const lastOperation = fs.operations + interruptions
       fs.failWhen = () => (fs.operations > lastOperation ? systemError('EIO', 'drop') : undefined)
-      isDone = await dropHalf(log).then(
+      isDone = await log.tail.drop({ limit, bytes: log.sizeBytes }).then(
         () => true,
         () => false,
       )
