@@ -66,7 +66,8 @@ export const matrixSuites: readonly MatrixSuite[] = [
   { name: 'shapes' },
   { name: 'acl-sync' },
   { name: 'auto-create' },
-  { name: 'link-settings' },
+  // With the usual limit, the copy can be slower than the throttle that it tests.
+  { name: 'link-settings', localBytes: 1024 * 1024 },
   { name: 'share-group-sync', unfit: withoutShareGroups },
 ]
 
