@@ -61,7 +61,7 @@ function judgeGroup(
   for (const [partition, log] of fixture.logsOf(record).entries()) {
     const place = placeText({ topic: record.mirrorTopic, partition })
     const here = cluster.groups.get(group)?.offsets.get(place)?.offset
-    if (here === undefined || cluster.mayBeForeign(group, place)) continue
+    if (here === undefined || cluster.isCommittedByClient(group, place)) continue
     const commits = model.commits.get(`${group} ${place}`) ?? []
     const maySkipTo = (offset: number) =>
       offset <= log.logStartOffset ||

@@ -78,6 +78,11 @@ export class SimulatedCluster extends FakeCluster {
     })
   }
 
+  /** True until a link overwrites the value. An adoption allows that, but the source may have no commit for it. */
+  isCommittedByClient(groupId: string, place: string): boolean {
+    return this.#byClients.has(`${groupId} ${place}`)
+  }
+
   /** Is this value a client's, that no operator gave to a link for sure? */
   mayBeForeign(groupId: string, place: string): boolean {
     const adopted = this.#byClients.get(`${groupId} ${place}`)?.adopted
