@@ -1,6 +1,7 @@
 /** The Kafka client for the partitions of a source cluster or a joined cluster. The caller chooses the broker. */
 import { completeBytes } from '../protocol/batches/batch-iteration.ts'
 import { describeConfig, describeWriteDenial } from './cluster-requests.ts'
+import { explainEmptyFetch } from './empty-fetch.ts'
 import {
   DEBUGGING_REPLICA,
   describeProducers,
@@ -75,13 +76,14 @@ export class BrokerClient {
   /** Whole batches from `offset` on and below the high watermark: at least one, if one exists. */
   async readBatches(leader: number, range: FetchRange): Promise<Buffer> {
     const { topic, partition, offset } = range
-    const { records, highWatermark } = await this.fetch(leader, range)
-    const withheld = (reason: string): Error =>
-      new Error(`broker ${leader} returned no records of ${topic}-${partition} at offset ${offset}, ${reason}`)
-    if (records.length === 0 && highWatermark < 0) throw withheld('because of a client quota. Try again, or raise it')
-    const isMissing = records.length === 0 && offset < highWatermark
-    if (isMissing && offset < (await this.listOffset(leader, { topic, partition, timestamp: EARLIEST_LOCAL })))
-      throw withheld('which is in tiered storage. Try again, or raise remote.log.manager.fetch.max.bytes.per.second')
-    return records.subarray(0, completeBytes(records))
+    const fetched = await this.fetch(leader, range)
+    const { records } = fetched
+    if (records.length > 0) return records.subarray(0, completeBytes(records))
+    const localStart = () => this.listOffset(leader, { topic, partition, timestamp: EARLIEST_LOCAL })
+    const empty = await explainEmptyFetch(fetched, { offset, localStart })
+    if (empty.kind === 'no-records') return records
+    throw new Error(
+      `broker ${leader} returned no records of ${topic}-${partition} at offset ${offset}, ${empty.reason}`,
+    )
   }
 }

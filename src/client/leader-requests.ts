@@ -8,6 +8,7 @@ import type { Random } from '../core/random.ts'
 import { SourceError } from '../core/source-error.ts'
 import { type Uuid, ZERO_UUID } from '../core/uuid.ts'
 import type { BrokerClient } from './broker-client.ts'
+import { explainEmptyFetch } from './empty-fetch.ts'
 import {
   DEBUGGING_REPLICA,
   EARLIEST,
@@ -18,6 +19,7 @@ import {
 } from './partition-requests.ts'
 import { sharedDelay } from './shared-requests.ts'
 import { sourceErrorOf } from './source-error-of.ts'
+import { type SearchedLog, searchByTime } from './time-search.ts'
 import { partitionOf } from './topic-directory.ts'
 
 export interface SourcePartitionsOptions {
@@ -65,6 +67,7 @@ export interface EpochQuery {
 const GAP_READS = 3
 /** Kafka before 3.8 abandons a read from tiered storage after the request's wait time. */
 const RETRY_WAIT_MS = 2000
+const SCAN_READ_BYTES = 1 << 20
 /** Each attempt starts with fresh metadata. */
 const ATTEMPTS_MAX = 5
 const RETRIED_FAILURES = ['retriable', 'tcp', 'timeout', 'unknown-topic']
@@ -80,23 +83,43 @@ export class SourcePartitions {
     this.#delay = sharedDelay(options.clock)
   }
 
-  /** Offsets by partition. A timestamp past the end gives the end. */
-  async listOffsets(topic: string, partitions: readonly number[], options: OffsetQuery): Promise<Map<number, number>> {
-    const { spec, isolation, signal } = options
-    const timestamp = spec === 'earliest' ? EARLIEST : spec === 'latest' ? LATEST : spec.timestampMs
-    const { client, requestTimeoutMs: timeoutMs } = this.#options
-    const lookup = { timestamp, isolationLevel: isolation === 'read_committed' ? 1 : 0, timeoutMs }
+  /** Offsets by partition. A time gives the end only if every record is older. */
+  async listOffsets(topic: string, partitions: readonly number[], query: OffsetQuery): Promise<Map<number, number>> {
+    const { spec, signal } = query
+    const { remote } = this.#options
     const list = (partition: number) =>
-      this.#atLeader({ topic, partition, signal }, (leader, of) =>
-        client.listOffset(leader, { ...of, ...lookup }, signal),
-      )
-    const found = new Map(await Promise.all(partitions.map(async index => [index, await list(index)] as const)))
-    const pastEnd = [...found].filter(([, offset]) => offset < 0).map(([partition]) => partition)
-    if (typeof spec === 'object' && pastEnd.length > 0) {
-      const ends = await this.listOffsets(topic, pastEnd, { spec: 'latest', isolation, signal })
-      for (const [partition, end] of ends) found.set(partition, end)
+      this.#atLeader({ topic, partition, signal }, async (leader, of) => {
+        const log = this.#searchedLog(leader, of, query)
+        if (typeof spec === 'string') return (await log.list(spec === 'earliest' ? EARLIEST : LATEST)).offset
+        return await searchByTime(log, spec.timestampMs)
+      })
+    const offsetOf = async (partition: number): Promise<number> => {
+      const result = await list(partition)
+      if (typeof result === 'number' && result >= 0) return result
+      if (typeof result === 'object' && result.kind === 'found') return result.offset
+      if (typeof result === 'object' && result.kind === 'nothing-later') return result.endOffset
+      const reason = typeof result === 'object' ? `: ${result.reason}` : ''
+      throw new SourceError('retriable', `the ${remote} returned no offset for ${topic}-${partition}${reason}`)
     }
-    return found
+    return new Map(await Promise.all(partitions.map(async index => [index, await offsetOf(index)] as const)))
+  }
+
+  #searchedLog(leader: number, of: TopicPartition, { isolation, signal }: OffsetQuery): SearchedLog {
+    const { client, requestTimeoutMs: timeoutMs, remote } = this.#options
+    const { topic, partition } = of
+    const isolationLevel = isolation === 'read_committed' ? 1 : 0
+    const list = (timestamp: bigint) =>
+      client.findRecord(leader, { ...of, timestamp, isolationLevel, timeoutMs }, signal)
+    return {
+      list,
+      async range() {
+        const [start, end] = await Promise.all([list(EARLIEST), list(LATEST)])
+        if (start.offset >= 0 && end.offset >= 0) return { startOffset: start.offset, endOffset: end.offset }
+        throw new SourceError('retriable', `the ${remote} returned no offset for ${topic}-${partition}`)
+      },
+      read: async offset =>
+        (await this.readBatches(topic, partition, { offset, maxBytes: SCAN_READ_BYTES, isolation, signal })).records,
+    }
   }
 
   /** The end of every partition. A leader refuses a request that names another epoch than its own. */
@@ -130,7 +153,12 @@ export class SourcePartitions {
       if (read.records.length > 0) return read
       const end = await this.#offsetAt(topic, partition, { timestamp: LATEST, isolation, signal })
       if (offset >= end) return read
-      const isGap = read.highWatermark === end && (await this.#endsInGap(topic, partition, { ...range, end }))
+      const localStart = () => this.#offsetAt(topic, partition, { timestamp: EARLIEST_LOCAL, signal })
+      const empty = await explainEmptyFetch({ ...read, preferredReadReplica: -1 }, { offset, localStart })
+      const isGap =
+        empty.kind === 'no-records' &&
+        empty.endOffset === end &&
+        (await this.#endsInGap(topic, partition, { ...range, end }))
       gapReads = isGap ? gapReads + 1 : 0
       if (gapReads === GAP_READS) return read
       if (!isGap && clock.monotonicMs() >= deadlineMs)
@@ -149,9 +177,8 @@ export class SourcePartitions {
   async #endsInGap(
     topic: string,
     partition: number,
-    { offset, end, replica, isolation, signal }: BatchRange & { end: number },
+    { end, replica, isolation, signal }: BatchRange & { end: number },
   ): Promise<boolean> {
-    if (offset < (await this.#offsetAt(topic, partition, { timestamp: EARLIEST_LOCAL, signal }))) return false
     const range = { offset: end - 1, maxBytes: 1, maxWaitMs: 0, replica, isolation, signal }
     const last = await this.#read(topic, partition, range)
     return last.records.length === 0 && last.highWatermark === end

@@ -44,7 +44,10 @@ function entriesOf<Entry extends { readonly partitionIndex: number; readonly err
 
 export const LATEST = -1n
 export const EARLIEST = -2n
+export const MAX_TIMESTAMP = -3n
 export const EARLIEST_LOCAL = -4n
+/** The first ListOffsets version that knows MAX_TIMESTAMP (KIP-734). Earlier brokers take it for a time. */
+const MAX_TIMESTAMP_VERSION = 7
 /** The first ListOffsets version that knows EARLIEST_LOCAL (KIP-405). */
 const TIERED_VERSION = 8
 const CONSUMER = -1
@@ -59,19 +62,22 @@ export interface OffsetLookup extends TopicPartition {
   readonly timeoutMs?: number
 }
 
-/** The offset is -1 if no record matches. */
+/** The offset is -1 if the broker has found no record. One may still match: see `searchByTime`. */
 export interface FoundRecord {
   readonly offset: number
   readonly timestamp: bigint
   readonly leaderEpoch: number
 }
 
+const NO_RECORD: FoundRecord = { offset: -1, timestamp: -1n, leaderEpoch: -1 }
+
 export const findRecords: SharedApi<OffsetLookup, FoundRecord> = {
   keyOf,
   variantOf: ({ replicaId, isolationLevel = 0, timeoutMs }) => `${replicaId} ${isolationLevel} ${timeoutMs}`,
   async send(connection, items) {
     const [{ replicaId = CONSUMER, isolationLevel = 0, timeoutMs = 0 }] = items
-    const knowsTiers = (connection.versionFor(ListOffsetsApi.key) ?? 0) >= TIERED_VERSION
+    const version = connection.versionFor(ListOffsetsApi.key) ?? 0
+    const knowsTiers = version >= TIERED_VERSION
     const topics = byTopic(items, ({ partition, leaderEpoch = -1, timestamp }) => ({
       partitionIndex: partition,
       currentLeaderEpoch: leaderEpoch,
@@ -81,6 +87,7 @@ export const findRecords: SharedApi<OffsetLookup, FoundRecord> = {
     const entryOf = entriesOf('ListOffsets', response.topics)
     return item => {
       const { offset, timestamp, leaderEpoch } = entryOf(item)
+      if (item.timestamp === MAX_TIMESTAMP && version < MAX_TIMESTAMP_VERSION) return NO_RECORD
       return { offset: offsetFromWire(offset), timestamp, leaderEpoch }
     }
   },

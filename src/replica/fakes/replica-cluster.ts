@@ -47,6 +47,8 @@ interface ReplicaClusterOptions {
 export class ReplicaCluster {
   /** Brokers that replicate, but do not respond to a node's requests for dropped records. */
   readonly unreachable = new Set<number>()
+  /** Selects the searches by time that the brokers respond to without an offset, as Kafka can. */
+  findsNothing = (_timestamp: bigint): boolean => false
   readonly #options: ReplicaClusterOptions
   readonly #clock: ManualClock
   readonly #random: Random
@@ -97,7 +99,10 @@ export class ReplicaCluster {
     const member = this.#member(id)
     const clock = this.#clock
     const bytesMax = id > 1000 ? this.#options.localBytesMax : undefined
-    const client = servedBrokers(broker => (this.unreachable.has(broker) ? undefined : this.replica(broker)))
+    const client = servedBrokers(
+      broker => (this.unreachable.has(broker) ? undefined : this.replica(broker)),
+      timestamp => this.findsNothing(timestamp),
+    )
     const logs = await LogStore.open({
       tails: bytesMax === undefined ? undefined : { segmentBytesMax: bytesMax * SEGMENT_SHARE },
       directory: '/data',

@@ -6,7 +6,11 @@ import { findOffset } from '../find-offset.ts'
 import type { Replica } from '../replica.ts'
 import type { TailPeers } from '../tail/tailed-replica.ts'
 
-export function servedBrokers(replicaOf: (brokerId: number) => Replica | undefined): TailPeers['client'] {
+/** `findsNothing` selects the searches by time for which a broker looks into a segment that has no match. */
+export function servedBrokers(
+  replicaOf: (brokerId: number) => Replica | undefined,
+  findsNothing: (timestamp: bigint) => boolean = () => false,
+): TailPeers['client'] {
   const at = (brokerId: number, leaderEpoch = -1): Replica => {
     const replica = replicaOf(brokerId)
     if (!replica) throw new ConnectionError('tcp', `broker ${brokerId} is not there`)
@@ -30,8 +34,10 @@ export function servedBrokers(replicaOf: (brokerId: number) => Replica | undefin
       const abortedTransactions = (read.aborted ?? []).map(each => ({ ...each, firstOffset: BigInt(each.firstOffset) }))
       return { records: read.records, highWatermark, preferredReadReplica: -1, abortedTransactions }
     },
-    findRecord: async (brokerId, { timestamp }) =>
-      await findOffset(at(brokerId), { timestamp, visibility: 'log_end', currentLeaderEpoch: -1 }),
+    async findRecord(brokerId, { timestamp }) {
+      const found = await findOffset(at(brokerId), { timestamp, visibility: 'log_end', currentLeaderEpoch: -1 })
+      return findsNothing(timestamp) ? { offset: -1, timestamp: -1n, leaderEpoch: -1 } : found
+    },
     endOfEpoch: async (brokerId, { epoch, leaderEpoch }) => at(brokerId, leaderEpoch).log.endOffsetForEpoch(epoch),
     producerStates: async brokerId =>
       [...at(brokerId).log.producers()].map(entry => ({

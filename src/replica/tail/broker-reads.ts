@@ -1,6 +1,7 @@
 /** Reads from the in-sync Kafka brokers what this node has dropped. Followers serve such requests too (KIP-392). */
 
 import { BrokerError } from '../../client/broker-error.ts'
+import { explainEmptyFetch } from '../../client/empty-fetch.ts'
 import {
   DEBUGGING_REPLICA,
   EARLIEST_LOCAL,
@@ -71,31 +72,28 @@ export class BrokerReads {
     return this.#atAny(replica, brokers, async (broker, signal) => {
       const tailOffset = log.tail.startOffset
       const fetched = await client.fetch(broker, { topic, topicId, partition, offset, maxBytes, isolation }, signal)
-      const { records, highWatermark, abortedTransactions = [] } = fetched
+      const { records, abortedTransactions = [] } = fetched
       // A truncation lowers the tail, and the broker may not have applied it yet.
       const end = Math.min(tailOffset, log.tail.startOffset)
       const found = batchesBelow(records, { ...request, end })
       this.bytesTotal += found.records.length
       const aborted = abortedTransactions.map(each => ({ ...each, firstOffset: Number(each.firstOffset) }))
       if (records.length > 0) return { ...found, ...(withAborted && { aborted }) }
-      if (highWatermark < 0) throw new Withheld('a client quota applies to this node')
-      // The broker's last stable offset can lie lower than this node knows, and is the better limit.
-      if (withAborted && highWatermark < Math.min(end, maxOffset)) return found
-      if (highWatermark < end) throw new Withheld(`its high watermark is ${highWatermark}`)
       const lookup = { topic, partition, timestamp: EARLIEST_LOCAL, replicaId: DEBUGGING_REPLICA }
-      if (fetched.preferredReadReplica >= 0 || offset < (await client.findRecord(broker, lookup, signal)).offset)
-        throw new Withheld(`it returned no records at offset ${offset}`)
+      const localStart = async () => (await client.findRecord(broker, lookup, signal)).offset
+      const empty = await explainEmptyFetch(fetched, { offset, localStart })
+      if (empty.kind === 'withheld') throw new Withheld(`it returned no records at offset ${offset}, ${empty.reason}`)
+      // The broker's last stable offset can lie lower than this node knows, and is the better limit.
+      if (withAborted && empty.endOffset < Math.min(end, maxOffset)) return found
+      if (empty.endOffset < end) throw new Withheld(`its high watermark is ${empty.endOffset}`)
       return { ...found, nextOffset: Math.max(offset, end) }
     })
   }
 
   /** ListOffsets for a timestamp, or for one of Kafka's special timestamps. */
-  async find(replica: TailedReplica, timestamp: bigint): Promise<FoundRecord | undefined> {
+  find(replica: TailedReplica, timestamp: bigint): Promise<FoundRecord> {
     const lookup = { topic: replica.topic, partition: replica.index, timestamp, replicaId: DEBUGGING_REPLICA }
-    return await this.#atAny(replica, undefined, async (broker, signal) => {
-      const found = await this.#options.client.findRecord(broker, lookup, signal)
-      return found.offset < 0 ? undefined : found
-    })
+    return this.#atAny(replica, undefined, (broker, signal) => this.#options.client.findRecord(broker, lookup, signal))
   }
 
   producers(replica: TailedReplica, brokers: readonly number[]): Promise<ProducerState[]> {

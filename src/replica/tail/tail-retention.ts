@@ -1,9 +1,10 @@
 /** Retention for a log of which this node has only the tail, and so cannot judge the segments. */
 import { bytesAtRisk, type RetentionLimits } from '../../core/retention-limits.ts'
+import type { LogTails } from './log-tails.ts'
 import type { TailedReplica } from './tailed-replica.ts'
 import type { LogReads } from './whole-log.ts'
 
-type Replica = TailedReplica & { readonly whole: LogReads }
+type Replica = TailedReplica & { readonly whole: LogReads; readonly tails: LogTails | undefined }
 
 const SAMPLE_BYTES = 256 * 1024
 
@@ -15,7 +16,8 @@ export async function retainedFrom(
 ): Promise<number> {
   const { log, settings, highWatermark } = replica
   const isAged = limits.retentionMs >= 0 && nowMs !== undefined
-  const byAge = isAged ? await firstOffsetFrom(replica, nowMs - limits.retentionMs) : 0
+  const whole = replica.tails?.wholeLogOf(replica)
+  const byAge = isAged && whole ? await whole.expiredBelow(timestampOf(nowMs - limits.retentionMs)) : 0
   // Compaction has shrunk the dropped ranges by an unknown amount, so their sizes are no evidence.
   if (limits.retentionBytes < 0 || settings.compacts) return Math.min(byAge, highWatermark)
   let bytes = 0
@@ -50,8 +52,10 @@ export async function estimatedBytesAtRisk(replica: Replica, limits: RetentionLi
   return Math.max(inRolled, bytes - (bytes % settings.segmentBytes))
 }
 
+const timestampOf = (timeMs: number): bigint => BigInt(Math.max(0, Math.floor(timeMs)))
+
 /** Records without timestamps never count as old. */
 async function firstOffsetFrom({ whole, log, highWatermark }: Replica, timeMs: number): Promise<number> {
-  const found = await whole.offsetForTimestamp(BigInt(Math.max(0, Math.floor(timeMs))))
+  const found = await whole.offsetForTimestamp(timestampOf(timeMs))
   return found?.offset ?? ((await whole.offsetForTimestamp(0n)) ? highWatermark : log.logStartOffset)
 }

@@ -1,16 +1,18 @@
 /** Reads a log from its log start offset on: its tail on this node, and the rest on a Kafka broker. */
+import { MAX_TIMESTAMP } from '../../client/partition-requests.ts'
+import { expiredBelow, type SearchedLog, searchByTime } from '../../client/time-search.ts'
 import type { BatchPlace } from '../../log/batch-lookup.ts'
 import { LogError } from '../../log/log-error.ts'
 import type { ReadRequest, ReadResult } from '../../log/log-reader.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { TimestampedOffset } from '../../log/time-search.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { type BrokerReads, READ_BYTES_MAX } from './broker-reads.ts'
 import type { TailedReplica } from './tailed-replica.ts'
 
 export type LogReads = Pick<PartitionLog, 'read' | 'lastBatch' | 'offsetForTimestamp' | 'maxTimestamp'>
-
-const MAX_TIMESTAMP = -3n
 
 /** Rejects like the log, or with PartitionUnavailable if no broker responds. That is never an offset gap. */
 export class WholeLog implements LogReads {
@@ -53,15 +55,34 @@ export class WholeLog implements LogReads {
     return last
   }
 
+  /** Undefined only if every record is older. */
   async offsetForTimestamp(timestamp: bigint): Promise<TimestampedOffset | undefined> {
-    const local = await this.#replica.log.offsetForTimestamp(timestamp)
-    return (await this.#findDropped(timestamp)) ?? local
+    const { log, name } = this.#replica
+    // The local search comes first, so that a segment which is dropped meanwhile is in one of the two.
+    const local = await log.offsetForTimestamp(timestamp)
+    const { isPartial, startOffset } = log.tail
+    if (!isPartial) return local
+    // A broker learns of a new log start offset only with its next fetch.
+    const search = await searchByTime(this.#below(startOffset), timestamp, log.logStartOffset)
+    if (search.kind === 'unknown')
+      throw new PartitionUnavailable(ErrorCode.OFFSET_NOT_AVAILABLE, `${name}: ${search.reason}`)
+    if (search.kind === 'nothing-later' || search.offset >= startOffset) return local
+    return { offset: search.offset, timestamp: search.timestamp, leaderEpoch: search.leaderEpoch }
   }
 
   async maxTimestamp(): Promise<TimestampedOffset | undefined> {
-    const local = await this.#replica.log.maxTimestamp()
-    const dropped = await this.#findDropped(MAX_TIMESTAMP)
-    return dropped && dropped.timestamp >= (local?.timestamp ?? -1n) ? dropped : local
+    const { log } = this.#replica
+    const local = await log.maxTimestamp()
+    if (!log.tail.isPartial) return local
+    const found = await this.#brokers.find(this.#replica, MAX_TIMESTAMP)
+    const isDropped = found.offset >= 0 && found.offset < log.tail.startOffset
+    if (!isDropped || found.timestamp < (local?.timestamp ?? -1n)) return local
+    return { ...found, offset: Math.max(found.offset, log.logStartOffset) }
+  }
+
+  /** The offset below which every record is older than `cutoff`. At most the high watermark. */
+  expiredBelow(cutoff: bigint): Promise<number> {
+    return expiredBelow(this.#below(this.#replica.highWatermark), cutoff)
   }
 
   async #lastBatchIn(from: number, end: number): Promise<BatchPlace | undefined> {
@@ -75,12 +96,16 @@ export class WholeLog implements LogReads {
     return last
   }
 
-  /** Call it after the local search, so that a segment which is dropped meanwhile is in one of the two. */
-  async #findDropped(timestamp: bigint): Promise<TimestampedOffset | undefined> {
-    const { log } = this.#replica
-    const found = log.tail.isPartial ? await this.#brokers.find(this.#replica, timestamp) : undefined
-    if (!found || found.offset >= log.tail.startOffset) return undefined
-    // A broker learns of a new log start offset only with its next fetch.
-    return { ...found, offset: Math.max(found.offset, log.logStartOffset) }
+  #below(endOffset: number): SearchedLog {
+    const { log, name } = this.#replica
+    return {
+      list: timestamp => this.#brokers.find(this.#replica, timestamp),
+      range: async () => ({ startOffset: log.logStartOffset, endOffset }),
+      read: async offset => {
+        const read = await this.read({ offset, maxOffset: Infinity, maxBytes: READ_BYTES_MAX, minOneBatch: true })
+        if (read.kind === 'batches') return read.records
+        throw new PartitionUnavailable(ErrorCode.OFFSET_NOT_AVAILABLE, `${name} no longer has offset ${offset}`)
+      },
+    }
   }
 }

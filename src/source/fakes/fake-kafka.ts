@@ -214,6 +214,8 @@ export class FakeKafka implements FetchableCluster {
         if (timestamp === -1n && request.isolationLevel === 1 && found.transactional)
           return { partitionIndex, errorCode: 0, offset: BigInt(found.transactional.lastStableOffset) }
         // Timestamps of entries are their offsets.
+        const last = BigInt(found.end - 1)
+        if (timestamp === -3n) return { partitionIndex, errorCode: 0, offset: last, timestamp: last }
         const past = timestamp >= found.end ? -1n : timestamp
         const offset = timestamp === -2n ? BigInt(found.logStart) : timestamp === -1n ? BigInt(found.end) : past
         return { partitionIndex, errorCode: 0, offset }
