@@ -79,7 +79,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: lockstep
-          image: lockstep:0.4.0
+          image: lockstep:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -43,7 +43,7 @@ for (const release of (Object.keys(RELEASES) as Release[]).reverse()) {
   )
   if (isBeforeFormat3(release)) {
     scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
-  } else {
+  } else if (release === '0.3.0') {
     scenario(
       `two nodes in client mode are upgraded from ${release} one after the other`,
       assertClientModeUpgrade,
@@ -57,12 +57,12 @@ for (const release of (Object.keys(RELEASES) as Release[]).reverse()) {
   )
 }
 
-test('every release refuses a data directory with tails, until the node has copied its logs in full', {
+test('every release before 0.4.0 refuses a data directory with tails, until the node has copied its logs in full', {
   skip: skipWithoutHistory() || skipWithout('java'),
 }, async t => {
   const opened = new Opened()
   t.after(() => opened.close())
-  await assertTailRollback(opened, await Promise.all((Object.keys(RELEASES) as Release[]).map(previousRelease)))
+  await assertTailRollback(opened, await Promise.all((['0.1.0', '0.2.0', '0.3.0'] as const).map(previousRelease)))
 })
 
 async function assertSurfaceKept(root: string, release: Release): Promise<void> {

@@ -10,6 +10,7 @@ export const RELEASES = {
   '0.1.0': '361a86f400a95b5548d34772f0cfc0ac6c74fa6b',
   '0.2.0': 'a277404911fab962f42b5d0afacedcc4ac1b4c78',
   '0.3.0': '506358f9abbae7d9510d0632d9181bd40906b44c',
+  '0.4.0': '4661eed281c271c326c3404c2d35f1276a3384c1',
 } as const
 export type Release = keyof typeof RELEASES
 
