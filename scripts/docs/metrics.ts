@@ -3,6 +3,7 @@
 import { joinedImage, lockstepBroker } from '../../src/metadata/fakes/joined-images.ts'
 import { clientModeMetrics } from '../../src/node/client/client-nodes.ts'
 import { coordinatorMetrics } from '../../src/node/coordinator-metrics.ts'
+import { deletionMetrics } from '../../src/node/deletion-metrics.ts'
 import { clientMetrics } from '../../src/node/joined/joined-broker.ts'
 import { membershipMetrics } from '../../src/node/joined/membership-metrics.ts'
 import { placementMetrics } from '../../src/node/joined/placement-metrics.ts'
@@ -58,6 +59,7 @@ export async function metricFamilies(): Promise<MetricFamily[]> {
       disk: { problem: undefined, space: undefined, errorsTotal: 0 },
       replicas: { problems: () => [], damagedTotal: 0 },
     }),
+    deletionMetrics({ offsetsTotal: new Map([['', 0]]) }),
     quotaMetrics({ metrics: () => ({ requests: 0, ms: 0 }) }),
     clientMetrics(() => ({ redirected: 0, served: 0, forwarded: 0 })),
     cleanerMetrics({
@@ -93,6 +95,7 @@ export async function metricsPage(): Promise<Page> {
       'src/node/joined/membership-metrics.ts',
       'src/node/quota-metrics.ts',
       'src/node/storage-health.ts',
+      'src/node/deletion-metrics.ts',
       'src/node/joined/joined-broker.ts',
       'src/node/log-cleaning.ts',
     ],

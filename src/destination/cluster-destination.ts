@@ -98,9 +98,9 @@ export abstract class ClusterDestination implements ImageSubscriber {
       tracksLeaderEpochs: options.reclaim !== undefined,
       receivesProduce: true,
       open: (topicId, partition) => this.openMirrorLog(topicId, partition),
-      truncate: async (topicId, partition, offset) => {
+      truncate: async (topicId, partition, offset, evidence) => {
         const log = await this.openMirrorLog(topicId, partition)
-        await log.truncateTo(offset)
+        await log.truncate(offset, evidence)
         await log.flush()
       },
     }

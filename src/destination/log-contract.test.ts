@@ -110,10 +110,14 @@ each(mirrorLogs, 'appends only at the expected end offset and leader epoch', asy
 })
 
 each(mirrorLogs, 'raises its start at most to the high watermark, and never lowers it', async log => {
-  const raise = async (offset: number) => (await log.raiseLogStart(offset)).logStartOffset
+  const raise = async (offset: number) =>
+    (await log.raiseLogStart(offset, { reason: 'source_log_start', sourceLogStart: offset })).logStartOffset
   deepEqual([await raise(2), await raise(1), await raise(50)], [2, 2, 5])
 })
 
 each(mirrorLogs, 'drops truncated transactions', async log => {
-  deepEqual([(await log.truncateTo(3)).logEndOffset, log.openTransactions()], [3, []])
+  deepEqual(
+    [(await log.truncate(3, { reason: 'restore', recordedOffset: 3 })).logEndOffset, log.openTransactions()],
+    [3, []],
+  )
 })

@@ -2,6 +2,7 @@
 
 import type { ByteBudget } from '../core/byte-budget.ts'
 import { messageOf } from '../core/errors.ts'
+import type { StartEvidence, TruncationEvidence } from '../core/evidence.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
 import {
   type AppendResult,
@@ -89,17 +90,17 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   }
 
   settle(): Promise<MirrorLogState> {
-    return this.raiseLogStart(0)
+    return conflicts(this.#current().mirror.settle())
   }
 
-  raiseLogStart(offset: number): Promise<MirrorLogState> {
-    return conflicts(this.#current().mirror.raiseLogStart(offset))
+  raiseLogStart(offset: number, evidence: StartEvidence): Promise<MirrorLogState> {
+    return conflicts(this.#current().mirror.raiseLogStart(offset, evidence))
   }
 
-  async truncateTo(offset: number): Promise<MirrorLogState> {
+  async truncate(offset: number, evidence: TruncationEvidence): Promise<MirrorLogState> {
     const { partition } = this.#current()
     if (this.#reclaim && partition.truncationNeedsNewEpoch(offset)) await this.#reclaim.beginEpoch(partition)
-    return await conflicts(this.#current().mirror.truncateTo(offset))
+    return await conflicts(this.#current().mirror.truncate(offset, evidence))
   }
 
   openTransactions(): readonly OpenTransaction[] {

@@ -11,7 +11,6 @@ import { Flusher } from './flusher.ts'
 import type { LogCheckpoint, LogState } from './log-checkpoint.ts'
 import type { LogContents } from './log-contents.ts'
 import { type CorruptSegment, LogError } from './log-error.ts'
-import { type RetentionRules, retentionStart } from './retention.ts'
 import { raiseLogStart, removeSegmentsBelow, segmentsBelow, startFullyAt } from './truncation.ts'
 
 export class LogWriter {
@@ -96,15 +95,6 @@ export class LogWriter {
   /** Rejects with 'out-of-range' above the log end; does nothing below the log start. */
   raiseLogStart(offset: number): Promise<void> {
     return this.change(() => this.alone(() => this.#raiseLogStart(offset)))
-  }
-
-  applyRetention(highWatermark: number, rules: RetentionRules): Promise<void> {
-    return this.change(() =>
-      this.alone(async () => {
-        const start = await retentionStart(this.#contents, highWatermark, rules)
-        if (start !== undefined) await this.#raiseLogStart(start)
-      }),
-    )
   }
 
   /**

@@ -3,6 +3,7 @@
  * beside it.
  */
 
+import type { RetentionEvidence } from '../core/evidence.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type { BatchHeader } from '../protocol/batches/batch-header.ts'
 import { appendAsFollower, type FollowerAppend } from './append-as-follower.ts'
@@ -28,7 +29,7 @@ import { checkProducer, type ProducerVerdict } from './producer-check.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import type { OpenTransaction } from './producer-state.ts'
 import { loadLog } from './recovery.ts'
-import type { RetentionRules } from './retention.ts'
+import { type RetentionRules, retentionEvidence } from './retention.ts'
 import { readSteadily } from './steady-read.ts'
 import { maxTimestamp, offsetForTimestamp, type TimestampedOffset } from './time-search.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
@@ -295,9 +296,9 @@ export class PartitionLog {
     return this.#writer.raiseLogStart(offset)
   }
 
-  /** Removes segments that `retention.ms` and `retention.bytes` condemn; the log start follows. */
-  applyRetention(highWatermark: number, rules: RetentionRules): Promise<void> {
-    return this.#writer.applyRetention(highWatermark, rules)
+  /** Finds the segments that `retention.ms` and `retention.bytes` condemn. Raising the log start removes them. */
+  retentionEvidence(highWatermark: number, rules: RetentionRules): Promise<RetentionEvidence | undefined> {
+    return this.#writer.change(() => this.#writer.alone(() => retentionEvidence(this.#contents, highWatermark, rules)))
   }
 
   /**

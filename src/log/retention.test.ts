@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
 import { silentLogger } from '../core/logger.ts'
 import { buildBatch } from '../protocol/batches/build-batch.ts'
+import { applyRetention } from './fakes/apply-retention.ts'
 import { MemoryFileSystem } from './fakes/memory-file-system.ts'
 import { defaultLogConfig, type LogConfig } from './log-config.ts'
 import { PartitionLog } from './partition-log.ts'
@@ -35,7 +36,7 @@ async function tenBatches(config: Partial<LogConfig>) {
 
 test('segments whose newest record is too old go', async () => {
   const { log, clock } = await tenBatches({ retentionMs: 6500 })
-  await log.applyRetention(10, { nowMs: clock.nowMs() })
+  await applyRetention(log, 10, { nowMs: clock.nowMs() })
   strictEqual(log.logStartOffset, 4)
   strictEqual(log.sizeBytes, 6 * batch(0).length)
 })
@@ -44,7 +45,7 @@ test('records without timestamps are kept for the retention after their append, 
   const { log, clock } = await tenBatches({ retentionMs: 6500 })
   const startAfter = async (ms: number) => {
     await clock.advance(ms)
-    await log.applyRetention(log.logEndOffset, { nowMs: clock.nowMs() })
+    await applyRetention(log, log.logEndOffset, { nowMs: clock.nowMs() })
     return log.logStartOffset
   }
   strictEqual(await startAfter(60_000), 10)
@@ -55,43 +56,43 @@ test('records without timestamps are kept for the retention after their append, 
 
 test('what is above the high watermark stays', async () => {
   const { log, clock } = await tenBatches({ retentionMs: 1 })
-  await log.applyRetention(5, { nowMs: clock.nowMs() })
+  await applyRetention(log, 5, { nowMs: clock.nowMs() })
   strictEqual(log.logStartOffset, 4)
 })
 
 test('when everything is too old an empty segment is left', async () => {
   const { log, clock } = await tenBatches({ retentionMs: 1000 })
   await clock.advance(60_000)
-  await log.applyRetention(10, { nowMs: clock.nowMs() })
+  await applyRetention(log, 10, { nowMs: clock.nowMs() })
   deepStrictEqual([log.logStartOffset, log.logEndOffset, log.sizeBytes], [10, 10, 0])
-  await log.applyRetention(10, { nowMs: clock.nowMs() })
+  await applyRetention(log, 10, { nowMs: clock.nowMs() })
   await log.appendAsLeader(batch(clock.nowMs()), { leaderEpoch: 0 })
   strictEqual(log.logEndOffset, 11)
 })
 
 test('the oldest segments go while enough bytes stay', async () => {
   const { log, clock } = await tenBatches({ retentionBytes: 5 * batch(0).length })
-  await log.applyRetention(10, { nowMs: clock.nowMs() })
+  await applyRetention(log, 10, { nowMs: clock.nowMs() })
   strictEqual(log.logStartOffset, 4)
 })
 
 test('other limits take the place of those of the log', async () => {
   const { log, clock } = await tenBatches({ retentionMs: 1, retentionBytes: 1 })
   const nowMs = clock.nowMs()
-  await log.applyRetention(10, { nowMs, limits: { retentionMs: -1, retentionBytes: -1 } })
+  await applyRetention(log, 10, { nowMs, limits: { retentionMs: -1, retentionBytes: -1 } })
   strictEqual(log.logStartOffset, 0)
-  await log.applyRetention(10, { nowMs, limits: { retentionMs: 6500, retentionBytes: -1 } })
+  await applyRetention(log, 10, { nowMs, limits: { retentionMs: 6500, retentionBytes: -1 } })
   strictEqual(log.logStartOffset, 4)
 })
 
 test('without delete in the policy nothing goes', async () => {
   const { log, clock } = await tenBatches({ retentionMs: 1, deletes: false })
-  await log.applyRetention(10, { nowMs: clock.nowMs() })
+  await applyRetention(log, 10, { nowMs: clock.nowMs() })
   strictEqual(log.logStartOffset, 0)
 })
 
 test('without a time only size condemns', async () => {
   const { log } = await tenBatches({ retentionMs: 1, retentionBytes: 5 * batch(0).length })
-  await log.applyRetention(10, { nowMs: undefined })
+  await applyRetention(log, 10, { nowMs: undefined })
   strictEqual(log.logStartOffset, 4)
 })

@@ -1,4 +1,6 @@
-/** Which segments age and size condemn, by Kafka's rules; LogWriter removes them when the node's timer says so. */
+/** Which segments age and size condemn, by Kafka's rules; the node's timer removes them. */
+
+import type { RetentionEvidence } from '../core/evidence.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
 import type { LogContents } from './log-contents.ts'
 import type { Segment } from './segment.ts'
@@ -11,20 +13,17 @@ export interface RetentionRules {
 }
 
 /**
- * Where the log would start without the segments at its front that are too old or too much; undefined if none is. None
- * goes that reaches above the high watermark; if the last one goes too, a new one takes its place now. Only if the
- * policy contains delete.
+ * Why the segments at the front of the log are too old or too much; undefined if none is. None goes that reaches above
+ * the high watermark; if the last one goes too, a new one takes its place now. Only if the policy contains delete.
  */
-export async function retentionStart(
+export async function retentionEvidence(
   contents: LogContents,
   highWatermark: number,
   rules: RetentionRules,
-): Promise<number | undefined> {
-  const { segments } = contents
-  const { length: count } = await condemned(contents, highWatermark, rules)
-  if (count === 0) return undefined
-  if (count === segments.all.length) await contents.roll()
-  return segments.all[count]?.baseOffset
+): Promise<RetentionEvidence | undefined> {
+  const { segments, evidence } = await condemned(contents, highWatermark, rules)
+  if (segments.length === contents.segments.all.length) await contents.roll()
+  return evidence
 }
 
 /** How many bytes that would take away. Changes nothing. */
@@ -33,24 +32,34 @@ export async function condemnedBytes(
   highWatermark: number,
   rules: RetentionRules,
 ): Promise<number> {
-  const segments = await condemned(contents, highWatermark, rules)
-  return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  return bytesOf((await condemned(contents, highWatermark, rules)).segments)
 }
+
+const bytesOf = (segments: readonly Segment[]): number => segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 
 async function condemned(
   contents: LogContents,
   highWatermark: number,
   { nowMs, limits }: RetentionRules,
-): Promise<readonly Segment[]> {
+): Promise<{ readonly segments: readonly Segment[]; readonly evidence?: RetentionEvidence }> {
   const { config } = contents
-  if (!config.deletes) return []
+  if (!config.deletes) return { segments: [] }
   const { retentionMs, retentionBytes } = limits ?? config
   const candidates = deletable(contents, highWatermark)
-  const excessBytes = retentionBytes < 0 ? 0 : contents.segments.sizeBytes - retentionBytes
-  return candidates.slice(
+  const { all, sizeBytes } = contents.segments
+  const ends = candidates.map((_, index) => all[index + 1]?.baseOffset ?? contents.logEndOffset)
+  const { count, ...age } = await tooOld(candidates, { retentionMs, nowMs })
+  const segments = candidates.slice(
     0,
-    Math.max(await tooOld(candidates, { retentionMs, nowMs }), tooMuch(candidates, excessBytes)),
+    Math.max(count, tooMuch(candidates, retentionBytes < 0 ? 0 : sizeBytes - retentionBytes)),
   )
+  const endOffset = ends[segments.length - 1]
+  if (endOffset === undefined) return { segments }
+  const evidence: RetentionEvidence =
+    count === segments.length
+      ? { reason: 'retention_time', endOffset, ...age }
+      : { reason: 'retention_size', endOffset, keptBytes: sizeBytes - bytesOf(segments), retentionBytes }
+  return { segments, evidence }
 }
 
 /** The segments at the front that end at or below the high watermark; an empty last one stays. */
@@ -66,16 +75,20 @@ function deletable({ segments, logEndOffset }: LogContents, highWatermark: numbe
 async function tooOld(
   candidates: readonly Segment[],
   { retentionMs, nowMs }: { readonly retentionMs: number; readonly nowMs: number | undefined },
-): Promise<number> {
-  if (retentionMs < 0 || nowMs === undefined) return 0
+): Promise<{ readonly count: number; readonly largestTimestampMs: number; readonly cutoffMs: number }> {
+  const old = { count: 0, largestTimestampMs: -1, cutoffMs: -1 }
+  if (retentionMs < 0 || nowMs === undefined) return old
+  old.cutoffMs = nowMs - retentionMs
   // Records without timestamps are as old as the last write to their segment, which can be long after its creation.
   const writtenByMs = candidates.map(segment => segment.writtenByMs(nowMs))
   for (const [index, segment] of candidates.entries()) {
     const { timestamp } = await segment.largestTimestamp()
-    const ageMs = nowMs - (timestamp < 0n ? (writtenByMs[index] ?? nowMs) : Number(timestamp))
-    if (ageMs <= retentionMs) return index
+    const timeMs = timestamp < 0n ? (writtenByMs[index] ?? nowMs) : Number(timestamp)
+    if (timeMs >= old.cutoffMs) break
+    old.count++
+    old.largestTimestampMs = Math.max(old.largestTimestampMs, timeMs)
   }
-  return candidates.length
+  return old
 }
 
 /** How many of them can go so that at least `retention.bytes` stay, of which the log has so many more. */

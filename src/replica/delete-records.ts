@@ -2,6 +2,7 @@
 import { ErrorCode } from '../protocol/errors.ts'
 import type { Partition } from './partition.ts'
 import { PartitionUnavailable } from './partition-unavailable.ts'
+import { deleteBelow } from './remove-records.ts'
 import type { WriteRefusal } from './write-gate.ts'
 
 /** "Everything up to the high watermark." */
@@ -32,7 +33,7 @@ export function deleteRecordsBefore(
         `${partition.name}: ${target} is not between 0 and the high watermark ${partition.highWatermark}`,
       )
     if (target > partition.log.logStartOffset) {
-      await partition.log.raiseLogStartOffset(target)
+      await deleteBelow(partition, target, { reason: 'delete_records', requestedOffset: target })
       partition.logStartMoved()
     }
     return partition.log.logStartOffset

@@ -116,9 +116,9 @@ test('when the wall clock jumps forward, age counts again after an hour, or when
       monotonicMs: () => clock.monotonicMs(),
       after: clock.after.bind(clock),
     }
-    const apply = partition.log.applyRetention.bind(partition.log)
+    const apply = partition.log.retentionEvidence.bind(partition.log)
     const judged: boolean[] = []
-    partition.log.applyRetention = (highWatermark, rules) => {
+    partition.log.retentionEvidence = (highWatermark, rules) => {
       judged.push(rules.nowMs !== undefined)
       return apply(highWatermark, rules)
     }

@@ -2,9 +2,11 @@
 
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
+import type { RetentionEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
+import { deleteBelow } from './remove-records.ts'
 import type { RetentionGate } from './retention-gate.ts'
 import { retainedFrom } from './tail/tail-retention.ts'
 
@@ -79,8 +81,8 @@ export class LogRetention {
       if (!this.#isBounded(partition)) continue
       try {
         const limits = this.#options.gate.limitsOf(partition.topicId) ?? partition.settings
-        const start = partition.log.tail.isPartial ? await retainedFrom(partition, limits, nowMs) : undefined
-        await partition.writes.run(() => this.#apply(partition, { nowMs, start }))
+        const ofTail = partition.log.tail.isPartial ? await retainedFrom(partition, limits, nowMs) : undefined
+        await partition.writes.run(() => this.#apply(partition, { nowMs, ofTail }))
       } catch (error) {
         if (!partition.unavailable && isStorageFailure(error)) this.#options.replicas.storageFailed(partition, error)
       }
@@ -94,21 +96,19 @@ export class LogRetention {
 
   /**
    * Runs in the partition's write queue, so that the gate's result still holds when segments are deleted. A log whose
-   * segments are not all here needs its new `start`.
+   * segments are not all here needs `ofTail`.
    */
   async #apply(
     partition: Partition,
-    { nowMs, start }: { nowMs: number | undefined; start: number | undefined },
+    { nowMs, ofTail }: { nowMs: number | undefined; ofTail: RetentionEvidence | undefined },
   ): Promise<void> {
-    const { topicId, topic, name, log, highWatermark } = partition
+    const { topicId, topic, log, highWatermark } = partition
     if (partition.unavailable || !this.#options.gate.mayDelete(topicId, topic)) return
-    const before = log.logStartOffset
-    if (log.tail.isPartial) await log.raiseLogStartOffset(Math.min(start ?? 0, highWatermark))
-    else await log.applyRetention(highWatermark, { nowMs, limits: this.#options.gate.limitsOf(topicId) })
-    const { logStartOffset } = log
-    if (logStartOffset === before) return
+    const rules = { nowMs, limits: this.#options.gate.limitsOf(topicId) }
+    const evidence = log.tail.isPartial ? ofTail : await log.retentionEvidence(highWatermark, rules)
+    if (!evidence) return
+    await deleteBelow(partition, Math.min(evidence.endOffset, highWatermark), evidence)
     partition.logStartMoved()
-    this.#logger.info('old segments deleted', { partition: name, from: before, logStartOffset })
   }
 }
 

@@ -3,6 +3,7 @@
  */
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { MissingEvidence } from '../core/evidence.ts'
 import { LogError } from '../log/log-error.ts'
 import { isControl, readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { batchesIn } from '../protocol/batches/batch-iteration.ts'
@@ -120,11 +121,11 @@ test('a mirror that is not empty is extended over a hole', async () => {
 test('the log start follows, never above the high watermark and never back', async () => {
   const { bench, mirror, append } = await openMirror()
   for (let offset = 0; offset < 5; offset++) await append(batchAt(offset))
-  strictEqual((await mirror.raiseLogStart(3)).logStartOffset, 3)
-  strictEqual((await mirror.raiseLogStart(1)).logStartOffset, 3)
+  strictEqual((await mirror.raiseLogStart(3, { reason: 'source_log_start', sourceLogStart: 3 })).logStartOffset, 3)
+  strictEqual((await mirror.raiseLogStart(1, { reason: 'source_log_start', sourceLogStart: 1 })).logStartOffset, 3)
   // Nothing is readable any more, but the log is not a fresh one: a batch that begins inside what it held has no place
   // in it.
-  deepStrictEqual(await mirror.raiseLogStart(100), {
+  deepStrictEqual(await mirror.raiseLogStart(100, { reason: 'source_log_start', sourceLogStart: 100 }), {
     logStartOffset: 5,
     logEndOffset: 5,
     highWatermark: 5,
@@ -141,7 +142,7 @@ test('the log start follows, never above the high watermark and never back', asy
 test('a cut lowers the high watermark with the log end', async () => {
   const { bench, mirror, append } = await openMirror()
   for (let offset = 0; offset < 5; offset++) await append(batchAt(offset))
-  const state = await mirror.truncateTo(2)
+  const state = await mirror.truncate(2, { reason: 'restore', recordedOffset: 2 })
   deepStrictEqual([state.logEndOffset, state.highWatermark], [2, 2])
   strictEqual((await append(batchAt(2))).highWatermark, 3)
   await bench.close()
@@ -266,11 +267,14 @@ test('what followers may have of the present leader epoch is not cut under their
     await mirror.append(batchAt(0), { endOffset: 0, leaderEpoch })
     await mirror.append(batchAt(1), { endOffset: 1, leaderEpoch })
   }
-  strictEqual((await new MirrorWriter(alone, bench).truncateTo(1)).logEndOffset, 1)
+  strictEqual(
+    (await new MirrorWriter(alone, bench).truncate(1, { reason: 'restore', recordedOffset: 1 })).logEndOffset,
+    1,
+  )
   const mirror = new MirrorWriter(followed, bench)
-  await rejects(mirror.truncateTo(1), /only in a new leader epoch/)
+  await rejects(mirror.truncate(1, { reason: 'restore', recordedOffset: 1 }), /only in a new leader epoch/)
   await followed.lead({ ...followed.assignment, leaderEpoch: 1, partitionEpoch: 1 })
-  strictEqual((await mirror.truncateTo(1)).logEndOffset, 1)
+  strictEqual((await mirror.truncate(1, { reason: 'restore', recordedOffset: 1 })).logEndOffset, 1)
   deepStrictEqual(followed.log.endOffsetForEpoch(0), { epoch: 0, endOffset: 1 })
   await bench.close()
 })
@@ -287,12 +291,32 @@ test('where its in-sync replicas end is known when each of them has fetched, and
   fetched(3, 4)
   strictEqual(partition.replicasEnd, undefined)
   fetched(2, 4)
-  await mirror.truncateTo(2)
+  await mirror.truncate(2, { reason: 'restore', recordedOffset: 2 })
   deepStrictEqual([partition.replicasEnd, mirror.state().logEndOffset], [4, 2])
   fetched(2, 2)
   deepStrictEqual([partition.replicasEnd, mirror.state().highWatermark], [2, 2])
   // One is too few to be safe: others may be elected then.
   await partition.applySettings({ ...partition.settings, minInsyncReplicas: 3 })
   strictEqual(partition.replicasEnd, undefined)
+  await bench.close()
+})
+
+test('a deletion beyond its evidence is refused, and one within it is counted', async () => {
+  const { bench, partition, mirror, append, offsets } = await openMirror()
+  for (let offset = 0; offset < 6; offset++) await append(batchAt(offset))
+  const start = { reason: 'source_log_start', sourceLogStart: 2 } as const
+  const end = { reason: 'restore', recordedOffset: 5 } as const
+  await rejects(mirror.raiseLogStart(3, start), MissingEvidence)
+  await rejects(mirror.truncate(4, end), MissingEvidence)
+  deepStrictEqual(await offsets(0), [0, 1, 2, 3, 4, 5])
+  await mirror.raiseLogStart(2, start)
+  await mirror.truncate(5, end)
+  deepStrictEqual(
+    [...partition.deletions.offsetsTotal].filter(([, count]) => count > 0),
+    [
+      ['source_log_start', 2],
+      ['restore', 1],
+    ],
+  )
   await bench.close()
 })

@@ -3,6 +3,7 @@
  * transactions when the mirror stops.
  */
 import type { Clock } from '../core/clock.ts'
+import type { StartEvidence, TruncationEvidence } from '../core/evidence.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
@@ -12,6 +13,7 @@ import { isForwardedBy, localProducerId } from '../protocol/batches/forwarded-pr
 import { buildResetMarker, hasProducerState } from '../protocol/batches/reset-marker.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
+import { deleteBelow, restartEmpty, truncateFrom } from './remove-records.ts'
 
 const MARKERS_PER_APPEND = 1000
 
@@ -98,7 +100,7 @@ export class MirrorWriter {
     return this.#write(async () => {
       const { log } = this.#partition
       if (log.logStartOffset === log.logEndOffset) {
-        await log.truncateFullyAndStartAt(offset)
+        await restartEmpty(this.#partition, offset)
         this.#partition.truncated()
       } else {
         await log.extendTo(offset)
@@ -107,13 +109,18 @@ export class MirrorWriter {
     })
   }
 
+  /** Resolves when the writes in flight have ended. */
+  settle(): Promise<MirrorState> {
+    return this.#write(async () => {})
+  }
+
   /** Raises the log start offset, at most to the high watermark. Never lowers it. */
-  raiseLogStart(offset: number): Promise<MirrorState> {
+  raiseLogStart(offset: number, evidence: StartEvidence): Promise<MirrorState> {
     return this.#write(async () => {
       const { log, highWatermark } = this.#partition
       const target = Math.min(offset, highWatermark)
       if (target <= log.logStartOffset) return
-      await log.raiseLogStartOffset(target)
+      await deleteBelow(this.#partition, target, evidence)
       this.#partition.logStartMoved()
     })
   }
@@ -122,7 +129,7 @@ export class MirrorWriter {
    * Truncates the log to `offset`, or to the start of the batch that contains it. Rejects with LogError 'conflict' if
    * followers could not detect the truncation. The caller must then start a new leader epoch.
    */
-  async truncateTo(wanted: number): Promise<MirrorState> {
+  async truncate(wanted: number, evidence: TruncationEvidence): Promise<MirrorState> {
     const { log, whole, highWatermark } = this.#partition
     // The log cannot find the start of a batch that it has dropped, or may drop before the truncation runs.
     const mayBeDropped = this.#partition.tails && wanted > log.logStartOffset && wanted < highWatermark
@@ -137,7 +144,7 @@ export class MirrorWriter {
           `${this.#partition.name} can be truncated to ${offset} only in a new leader epoch`,
         )
       const { leaderEpoch } = this.#partition
-      await log.truncateAsLeader(offset, leaderEpoch)
+      await truncateFrom(this.#partition, wanted, evidence, { leaderEpoch, batchStart: offset })
       // The truncation may have removed the start of the current epoch. Followers need it to find the divergence point.
       if ((log.latestEpoch ?? -1) < leaderEpoch) await log.assignEpochStart(leaderEpoch, log.logEndOffset)
       this.#partition.truncated()

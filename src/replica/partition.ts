@@ -74,7 +74,7 @@ export class Partition extends Replica {
   }
 
   /** What this node has dropped and all Kafka replicas have lost. They cannot get past it. */
-  get lostRange(): { readonly from: number; readonly to: number } | undefined {
+  get lostRange(): { readonly from: number; readonly to: number; readonly brokers: readonly number[] } | undefined {
     return this.tails?.lostRange(this)
   }
 

@@ -7,7 +7,9 @@ import assert from 'node:assert/strict'
 import { forEachBounded } from '../core/bounded-work.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
+import { DeletionLog } from '../core/deletion-log.ts'
 import { messageOf } from '../core/errors.ts'
+import type { ReplicaEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
 import { SerialQueue } from '../core/serial-queue.ts'
 import type { Uuid } from '../core/uuid.ts'
@@ -30,6 +32,7 @@ import { HostedReplicas, replicaKey } from './hosted-replicas.ts'
 import { Partition } from './partition.ts'
 import { ledElsewhere, PartitionUnavailable, removedReplica } from './partition-unavailable.ts'
 import { PeerReplication } from './peer-replication.ts'
+import { deleteReplicaLog } from './remove-records.ts'
 import { Reopening } from './reopening.ts'
 import type { Replica, ReplicaOptions } from './replica.ts'
 import type { FollowerSegments, ReplicaPeers } from './replica-peers.ts'
@@ -51,6 +54,7 @@ const PRODUCER_EXPIRY_CHECK_MS = 600_000
 export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendContext {
   readonly name = 'replica'
   readonly clock: Clock
+  readonly deletions: DeletionLog
   readonly followerSegments: FollowerSegments | undefined
   readonly #options: ReplicaSetOptions
   readonly #logger: Logger
@@ -70,6 +74,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     this.clock = options.clock
     this.followerSegments = options.peers?.segments
     this.#logger = options.logger.child({ component: 'replica' })
+    this.deletions = new DeletionLog({ logger: this.#logger, clock: options.clock })
     this.#settings = new SettingsOfTopics(options)
     this.#reopening = new Reopening(options)
     this.#flush = new BackgroundFlush({
@@ -210,7 +215,8 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     try {
       if (assignment.replicas.includes(this.#options.brokerId)) return await this.#host(topic, index, 'openLog')
       this.#peers?.guard.forget(key)
-      if (this.#hosted.has(key)) await this.#removeReplica(topic, index, 'moved')
+      if (this.#hosted.has(key))
+        await this.#removeReplica(topic, index, { reason: 'replica_moved', replicas: assignment.replicas })
     } catch (error) {
       const present = this.#hosted.get(key)
       const reason = this.#goOffline(topic, index, error)
@@ -262,7 +268,16 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     if (log.failure) throw log.failure
     const highWatermark = logs.savedHighWatermark(topic.name, index)
     const identity = { topic: topic.name, topicId: topic.id, index }
-    return { identity, log, brokerId, assignment, settings, highWatermark, tails: this.tails }
+    return {
+      identity,
+      log,
+      brokerId,
+      assignment,
+      settings,
+      highWatermark,
+      tails: this.tails,
+      deletions: this.deletions,
+    }
   }
 
   #goOffline(topic: TopicImage, index: number, error: unknown): PartitionUnavailable {
@@ -320,11 +335,13 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   }
 
   async #removeTopic(topic: TopicImage): Promise<void> {
-    for (const index of topic.partitions.keys()) await this.#removeReplica(topic, index, 'deleted')
+    const evidence = { reason: 'topic_deleted', deletedTopicId: topic.id } as const
+    for (const index of topic.partitions.keys()) await this.#removeReplica(topic, index, evidence)
   }
 
   /** Also deletes the replica's log. */
-  async #removeReplica(topic: TopicImage, index: number, why: 'deleted' | 'moved'): Promise<void> {
+  async #removeReplica(topic: TopicImage, index: number, evidence: ReplicaEvidence): Promise<void> {
+    const why = evidence.reason === 'replica_moved' ? 'moved' : 'deleted'
     const key = replicaKey(topic.id, index)
     const replica = this.#hosted.get(key)
     if (!this.#hosted.delete(key) && this.#options.peers) return
@@ -333,7 +350,8 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     const name = `${topic.name}-${index}`
     if (replica) await this.#retire(replica, removedReplica(name, why))
     try {
-      await this.#options.logs.deleteLog(topic.name, index)
+      const removed = { topic: topic.name, topicId: topic.id, index, log: replica?.log }
+      await deleteReplicaLog({ ...this.#options, deletions: this.deletions }, removed, evidence)
       if (why === 'moved') this.#logger.info('a partition no longer has a replica on this node', { partition: name })
     } catch (error) {
       this.#logger.error('could not remove the log of a deleted partition', {

@@ -1,5 +1,6 @@
 /** The base of Partition and FollowedPartition: a replica's log, high watermark and waiting requests. */
 import type { Clock } from '../core/clock.ts'
+import type { DeletionLog } from '../core/deletion-log.ts'
 import { SerialQueue } from '../core/serial-queue.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -20,6 +21,7 @@ export interface PartitionIdentity {
 export interface ReplicaOptions {
   readonly identity: PartitionIdentity
   readonly log: PartitionLog
+  readonly deletions: DeletionLog
   readonly brokerId: number
   readonly assignment: PartitionImage
   readonly settings: TopicSettings
@@ -36,6 +38,7 @@ export abstract class Replica {
   readonly topicId: Uuid
   readonly index: number
   readonly log: PartitionLog
+  readonly deletions: DeletionLog
   /** Reads the log, including what this node has dropped. */
   readonly whole: LogReads
   /** Undefined if the node keeps its logs in full. */
@@ -57,6 +60,7 @@ export abstract class Replica {
     this.topicId = options.identity.topicId
     this.index = options.identity.index
     this.log = options.log
+    this.deletions = options.deletions
     this.tails = options.tails
     this.whole = options.tails?.wholeLogOf(this) ?? options.log
     this.brokerId = options.brokerId

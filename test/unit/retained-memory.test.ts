@@ -9,6 +9,7 @@ import { TestNode } from '../../src/broker/fakes/test-node.ts'
 import { randomUuid } from '../../src/core/uuid.ts'
 import { MembersBench } from '../../src/destination/client/members/fakes/members-bench.ts'
 import { clusterStatusRecord } from '../../src/link/remote/status/status-codec.ts'
+import { applyRetention } from '../../src/log/fakes/apply-retention.ts'
 import { Segment } from '../../src/log/segment.ts'
 import { ErrorCode } from '../../src/protocol/errors.ts'
 import { PartitionUnavailable } from '../../src/replica/partition-unavailable.ts'
@@ -54,7 +55,7 @@ test('the positions of readers do not keep a deleted segment', async t => {
   await log.extendTo(2)
   await produce(node, {})
   await log.raiseLogStartOffset(2)
-  await log.applyRetention(3, { nowMs: 0 })
+  await applyRetention(log, 3, { nowMs: 0 })
   await read(2)
   ok(first && (await isCollected(first)))
 })

@@ -2,6 +2,7 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionOf } from '../../client/topic-directory.ts'
 import type { Clock } from '../../core/clock.ts'
+import type { DeletionLog } from '../../core/deletion-log.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import { isRepartitionTopic } from '../../core/repartition-topics.ts'
@@ -60,6 +61,7 @@ export interface ClientDestinationOptions {
 }
 
 export interface ClientDestination extends DestinationAdapter {
+  readonly deletions: DeletionLog
   readonly finishCalls: Pick<FinishCalls, 'serve'>
   /** Reads the topics, configs and ACLs now, as it does every few seconds. */
   poll(): Promise<void>
@@ -183,6 +185,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     openNodeLog: openLog,
     openLog,
     appender,
+    deletions: appender.deletions,
     handOver: clientHandOver({ cache, appender, calls, fence, releaseFault: releaseCheck(parts) }),
     fence,
     // A cluster that does not respond shows in `staleReason`.

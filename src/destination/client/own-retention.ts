@@ -62,9 +62,12 @@ async function deleteExpired(
   const found = (await client.listOffsets(topic.name, [partition], query)).get(partition) ?? logEndOffset
   // A match proves that the earlier records are older. The log end only means that Kafka found none in the one segment
   // that it searched, which also happens if that segment holds newer records that were deleted.
-  const keptOffset =
-    found < logEndOffset ? await datedEnd(log, found) : await expiredEnd(log, { logEndOffset, oldestKeptMs })
-  if (keptOffset > logStartOffset) await log.raiseLogStart(keptOffset)
+  const expired =
+    found < logEndOffset
+      ? { endOffset: await datedEnd(log, found), largestTimestampMs: oldestKeptMs - 1 }
+      : await expiredEnd(log, { logEndOffset, oldestKeptMs })
+  if (expired.endOffset <= logStartOffset) return
+  await log.raiseLogStart(expired.endOffset, { reason: 'retention_time', ...expired, cutoffMs: oldestKeptMs })
 }
 
 /** A search also passes records without a timestamp, whose age is unknown. Resolves to 0 if it has ended with those. */
@@ -78,15 +81,17 @@ async function datedEnd(log: ReadableLog, found: number): Promise<number> {
 async function expiredEnd(
   log: ReadableLog,
   { logEndOffset, oldestKeptMs }: { logEndOffset: number; oldestKeptMs: number },
-): Promise<number> {
+): Promise<{ endOffset: number; largestTimestampMs: number }> {
   let offset = log.state().logStartOffset
+  let largestTimestampMs = -1
   for (let reads = 0; reads < READS_MAX && offset < logEndOffset; reads++) {
     const headers = [...batchesIn(await log.readBatches({ offset, maxBytes: READ_BYTES }))]
     if (headers.length === 0) break
     for (const { maxTimestamp, lastOffset } of headers) {
-      if (maxTimestamp < 0n || maxTimestamp >= oldestKeptMs) return offset
+      if (maxTimestamp < 0n || maxTimestamp >= oldestKeptMs) return { endOffset: offset, largestTimestampMs }
       offset = lastOffset + 1
+      largestTimestampMs = Math.max(largestTimestampMs, Number(maxTimestamp))
     }
   }
-  return offset
+  return { endOffset: offset, largestTimestampMs }
 }

@@ -128,7 +128,7 @@ const cases: Record<string, (fixture: Fixture) => Promise<void>> = {
 
 const abilities: Record<string, (fixture: Fixture) => Promise<void>> = {
   async truncate({ destination, topicId, log }) {
-    await destination.appender.truncate?.(topicId, 0, 3)
+    await destination.appender.truncate?.(topicId, 0, 3, { reason: 'restore', recordedOffset: 3 })
     deepEqual([log.state().logEndOffset, log.openTransactions()], [3, []])
   },
 

@@ -46,7 +46,7 @@ export class MirrorReclaim {
   }
 
   /** Resolves when the log ends with mirrored data. Rejects on foreign records, or if the link state is not loaded. */
-  async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncateTo' | 'raiseLogStart'>): Promise<void> {
+  async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncate' | 'raiseLogStart'>): Promise<void> {
     const { topicId, index, leaderEpoch } = partition
     await this.#checkLoss(partition, mirror)
     if (this.#reclaimed.get(partition) === leaderEpoch) return
@@ -72,7 +72,9 @@ export class MirrorReclaim {
     if (isStopping || !this.#reportedLoss.has(partition))
       await this.#options.onRecordsLost(topicId, { partition: index, reason })
     this.#reportedLoss.add(partition)
-    if (isStopping) await mirror.raiseLogStart(to)
+    if (!isStopping) return
+    const reports = { brokers: lostRange.brokers, reportedEnds: partition.followerEnds }
+    await mirror.raiseLogStart(to, { reason: 'lost_range', localStartOffset: to, ...reports })
   }
 
   /** A mirror that is stopping keeps foreign records. */
@@ -99,11 +101,11 @@ export class MirrorReclaim {
 
   async #truncate(
     { topicId, index, log }: Partition,
-    mirror: Pick<MirrorWriter, 'truncateTo'>,
+    mirror: Pick<MirrorWriter, 'truncate'>,
     { start, markers }: { readonly start: number; readonly markers: number },
   ): Promise<void> {
     const reason = `truncated ${markers} foreign transaction markers (offsets ${start} to ${log.logEndOffset - 1})`
     await this.#options.onMarkersTruncated(topicId, { partition: index, reason })
-    await mirror.truncateTo(start)
+    await mirror.truncate(start, { reason: 'foreign_markers', firstOffset: start, records: 0 })
   }
 }

@@ -3,6 +3,7 @@
  * them.
  */
 
+import type { TruncationEvidence } from '../../core/evidence.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { type KafkaReplicas, producerHandOver } from '../../destination/producer-hand-over.ts'
 import { aclText } from '../ports/acl-names.ts'
@@ -164,9 +165,9 @@ export class FakeCluster {
       const log = await open(topicId, partition)
       return this.topics.get(topicId)?.logs[partition]?.isLedByKafka ? ledByKafka(log) : log
     }
-    const truncate = async (topicId: Uuid, partition: number, offset: number) => {
+    const truncate = async (topicId: Uuid, partition: number, offset: number, evidence: TruncationEvidence) => {
       const log = await open(topicId, partition)
-      await log.truncateTo(offset)
+      await log.truncate(offset, evidence)
       await log.flush()
     }
     const takeover: Takeover = {

@@ -1,5 +1,6 @@
 /** A mirror log in memory that loses what was not flushed when its process is killed. */
 
+import { checkStart, checkTruncation, type StartEvidence, type TruncationEvidence } from '../../core/evidence.ts'
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { KafkaLog, LockstepLog } from '../../destination/producer-logs.ts'
 import { retryingProducerIds } from '../../log/forwarded-producers.ts'
@@ -145,16 +146,22 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
   }
 
   settle(): Promise<MirrorLogState> {
-    return this.raiseLogStart(0)
+    return this.raiseLogStart(0, { reason: 'source_log_start', sourceLogStart: 0 })
   }
 
-  raiseLogStart(offset: number): Promise<MirrorLogState> {
+  raiseLogStart(offset: number, evidence: StartEvidence): Promise<MirrorLogState> {
     return this.#process.effect('raise log start', () => {
+      checkStart('the fake log', offset, evidence)
       const partition = this.#partition
       partition.logStartOffset = Math.max(partition.logStartOffset, Math.min(offset, partition.logEndOffset))
       partition.batches = partition.batches.filter(batch => batch.header.lastOffset >= partition.logStartOffset)
       return this.state()
     })
+  }
+
+  async truncate(offset: number, evidence: TruncationEvidence): Promise<MirrorLogState> {
+    checkTruncation('the fake log', offset, evidence)
+    return await this.truncateTo(offset)
   }
 
   truncateTo(offset: number): Promise<MirrorLogState> {

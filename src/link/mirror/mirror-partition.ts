@@ -228,7 +228,8 @@ export class MirrorPartition implements FetchSink {
   releaseLogStart(): Promise<unknown> | undefined {
     const { log, trail } = this.#options
     const offset = trail.release()
-    return offset > log.state().logStartOffset ? log.raiseLogStart(offset, { isBehind: false }) : undefined
+    const evidence = { reason: 'source_log_start', sourceLogStart: offset } as const
+    return offset > log.state().logStartOffset ? log.raiseLogStart(offset, evidence) : undefined
   }
 
   #responded({ highWatermark, lastStableOffset, leaderEpoch, sentMs, receivedMs }: FetchedBatches): void {
@@ -312,7 +313,12 @@ export class MirrorPartition implements FetchSink {
     const allowed = follows ? trail.allowed(sourceLogStart) : logStartOffset
     metrics.trailsLogStart = follows && allowed < sourceLogStart
     const target = Math.min(allowed, logEndOffset)
-    if (target > logStartOffset) await log.raiseLogStart(target, { isBehind: sourceEnd > logEndOffset })
+    if (target <= logStartOffset) return
+    await log.raiseLogStart(
+      target,
+      { reason: 'source_log_start', sourceLogStart },
+      { isBehind: sourceEnd > logEndOffset },
+    )
   }
 
   /** True if the records below an offset gap must stay for a recovery point. Stale keys must not outlive the gap. */
@@ -374,7 +380,8 @@ export class MirrorPartition implements FetchSink {
         `${message}. To truncate ${offsets} and continue, set mirror.unclean.truncation.policy=truncate and resume`,
       )
     try {
-      await truncateReported(truncation, firstOffset, `${message}. The mirror's ${offsets} were truncated`)
+      const evidence = { reason: 'lost_marker', transactionStart: firstOffset, policy: truncation.policy } as const
+      await truncateReported(truncation, firstOffset, evidence, `${message}. The mirror's ${offsets} were truncated`)
       this.#fetchFrom = 0
       return 'continue'
     } catch (failure) {
@@ -419,7 +426,8 @@ export class MirrorPartition implements FetchSink {
   /** Undefined unless the link's policy allows a truncation and the destination supports it. */
   get #truncation(): TruncationParts | undefined {
     const { truncate, settings } = this.#options
-    return truncate && settings().truncationPolicy === 'truncate' ? { ...this.#repairParts, truncate } : undefined
+    const policy = settings().truncationPolicy
+    return truncate && policy === 'truncate' ? { ...this.#repairParts, truncate, policy } : undefined
   }
 
   get #repairParts(): RepairParts {

@@ -215,7 +215,7 @@ export class MirrorTopic {
       sourceTopicId,
       log,
       isolation,
-      truncate: truncate && (offset => truncate(topicId, partition, offset)),
+      truncate: truncate && ((offset, evidence) => truncate(topicId, partition, offset, evidence)),
       copies: this.#copies(partition, log, signal),
       audits: this.#options.audits,
       compaction: () => this.#noteCompaction(),

@@ -1,4 +1,6 @@
 /** The data path of a destination. Every node that mirrors a partition uses it, not only the link coordinator. */
+
+import type { StartEvidence, TruncationEvidence } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { LogSupervisor, MirrorLogState, NodeLog } from './logs.ts'
 
@@ -40,7 +42,9 @@ export interface Appender {
   /** Rejects unless this node mirrors the partition. */
   open(topicId: Uuid, partition: number): Promise<MirrorLog>
   /** Truncates a log that `open` would open, durably. Absent if an append cannot be undone. */
-  readonly truncate?: ((topicId: Uuid, partition: number, offset: number) => Promise<void>) | undefined
+  readonly truncate?:
+    | ((topicId: Uuid, partition: number, offset: number, evidence: TruncationEvidence) => Promise<void>)
+    | undefined
 }
 
 /** A partition that this node mirrors. */
@@ -78,7 +82,7 @@ export interface MirrorLog extends NodeLog {
    * Raises the log start offset, at most to the high watermark. A marker that searches need can hold it back. With
    * `isBehind`, the source has records above the log end, which may be older than any marker.
    */
-  raiseLogStart(offset: number, options?: { isBehind: boolean }): Promise<MirrorLogState>
+  raiseLogStart(offset: number, evidence: StartEvidence, options?: { isBehind: boolean }): Promise<MirrorLogState>
 }
 
 /**

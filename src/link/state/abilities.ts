@@ -1,4 +1,6 @@
 /** What follows from the optional abilities of the destination: which actions and link properties it supports. */
+
+import type { TruncationEvidence } from '../../core/evidence.ts'
 import { type MirrorAction, mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
@@ -46,7 +48,8 @@ export async function truncateLog(
   { appender }: Abilities,
   { topicId, partition }: { readonly topicId: Uuid; readonly partition: number },
   offset: number,
+  evidence: TruncationEvidence,
 ): Promise<void> {
   if (!appender.truncate) throw new Error(NO_TAKEOVER)
-  await appender.truncate(topicId, partition, offset)
+  await appender.truncate(topicId, partition, offset, evidence)
 }

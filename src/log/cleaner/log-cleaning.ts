@@ -64,7 +64,7 @@ export class LogCleaning {
     return Math.max(this.#contents.compactedTo, this.#checkpoint.cleanedOffset() ?? 0)
   }
 
-  /** How many bytes `applyRetention` of the log would remove now. Changes nothing. */
+  /** How many bytes retention would remove now. Changes nothing. */
   condemnedBytes(highWatermark: number, rules: RetentionRules): Promise<number> {
     return readSteadily(this.#contents, () => condemnedBytes(this.#contents, highWatermark, rules))
   }

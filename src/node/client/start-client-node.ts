@@ -11,6 +11,7 @@ import { emptyImage } from '../../metadata/metadata-image.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
 import { withOtherNodesHealth } from '../calls/other-nodes-health.ts'
+import { deletionMetrics } from '../deletion-metrics.ts'
 import { linkEngine } from '../link-engine.ts'
 import { nodeMetrics } from '../node-metrics.ts'
 import { startRest } from '../rest/rest-server.ts'
@@ -130,7 +131,12 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
         nodes: { nodes, unregister: refuseUnregister },
         placement: clientPlacement,
         health: clientHealth(parts),
-        metrics: [nodeMetrics(environment), links.sources, clientModeMetrics(parts)],
+        metrics: [
+          nodeMetrics(environment),
+          links.sources,
+          clientModeMetrics(parts),
+          deletionMetrics(destination.deletions),
+        ],
       },
       // A client cannot read SCRAM credentials or dynamic listener configs, so the REST listener has none.
       controller: { image: emptyImage(clusterId), subscribe: async () => {} },

@@ -27,6 +27,7 @@ import { ProducerIds } from '../../replica/producer-ids.ts'
 import { NodeForwarding } from '../calls/node-forwarding.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
 import { withOtherNodesHealth } from '../calls/other-nodes-health.ts'
+import { deletionMetrics } from '../deletion-metrics.ts'
 import { endAsDuplicate } from '../fatal-errors.ts'
 import { makeBroker } from '../node-broker.ts'
 import { addressesOf, advertisedEndpoints, openListeners } from '../node-listeners.ts'
@@ -310,6 +311,7 @@ async function serveRest(
     ...ofBroker,
     ofMembership,
     storageMetrics(of),
+    deletionMetrics(replicas.deletions),
     tailMetrics(replicas, settings),
   ]
   const { forwarding, nodeCalls, tunnels } = of

@@ -17,6 +17,7 @@ import { allowAll } from '../../metadata/authorizer.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { ProducerIds } from '../../replica/producer-ids.ts'
 import { openCoordinators } from '../coordinators.ts'
+import { deletionMetrics } from '../deletion-metrics.ts'
 import { linkEngine } from '../link-engine.ts'
 import { makeBroker } from '../node-broker.ts'
 import { addressesOf, advertisedEndpoint, advertisedEndpoints, openListeners } from '../node-listeners.ts'
@@ -126,6 +127,7 @@ export async function startStandaloneNode(
     coordinators.shareMetrics,
     quotaMetrics(broker.quotas),
     storageMetrics({ disk, replicas }),
+    deletionMetrics(replicas.deletions),
   ]
   const application = { ...plain, engine, tunnels, metrics }
   const restOptions = { ...settings, settings: settings.rest, application, controller, file, clock, logger }

@@ -1,4 +1,6 @@
 /** A partition with a real log in a file system in memory, for tests of this folder. */
+
+import { DeletionLog } from '../../core/deletion-log.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid } from '../../core/uuid.ts'
@@ -67,6 +69,7 @@ export class PartitionBench implements PartitionSource, AppendContext {
     const partition = new Partition({
       identity,
       log,
+      deletions: new DeletionLog({ logger: silentLogger, clock: this.clock }),
       brokerId: 1,
       assignment,
       settings,

@@ -1,6 +1,5 @@
 /** Applies a leader's Fetch response to one followed partition, by the rules of Kafka's replica fetcher. */
 import { offsetFromWire } from '../../core/offset.ts'
-import type { PartitionLog } from '../../log/partition-log.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { verifyBatch, verifyBatchAt } from '../../protocol/batches/verify-batch.ts'
@@ -37,7 +36,7 @@ export async function applyResponse(
     throw new PartitionUnavailable(response.errorCode, `the leader returned ${errorName(response.errorCode)}`)
   const { epoch, endOffset } = response.divergingEpoch
   if (epoch !== UNKNOWN || endOffset !== -1n) {
-    await partition.truncateTo(divergence(partition.log, { epoch, endOffset: offsetFromWire(endOffset) }), from)
+    await truncateDivergent(requested, { epoch, endOffset: offsetFromWire(endOffset) })
     return 0
   }
   const records = response.records ?? EMPTY
@@ -75,23 +74,28 @@ function verified(records: Buffer): { readonly bytes: number; readonly nextOffse
 }
 
 /**
- * The truncation offset: the end of the largest epoch that both logs have. If this log lacks the leader's epoch, it
- * truncates to the end of its next smaller one, and the next fetch continues the comparison.
+ * The logs agree up to the end of the largest epoch that both have. If this log lacks the leader's epoch, it truncates
+ * to the end of its next smaller one, and the next fetch continues the comparison.
  */
-function divergence(log: PartitionLog, leader: { readonly epoch: number; readonly endOffset: number }): number {
-  const { logEndOffset } = log
-  if (leader.epoch === UNKNOWN) return Math.min(leader.endOffset, logEndOffset)
-  const ours = log.endOffsetForEpoch(leader.epoch)
-  if (ours.epoch === UNKNOWN || ours.endOffset === UNKNOWN) return Math.min(leader.endOffset, logEndOffset)
-  if (ours.epoch !== leader.epoch) return Math.min(ours.endOffset, logEndOffset)
-  return Math.min(ours.endOffset, leader.endOffset, logEndOffset)
+async function truncateDivergent(
+  { partition, from }: RequestedPartition,
+  leader: { readonly epoch: number; readonly endOffset: number },
+): Promise<void> {
+  const { log } = partition
+  const ours = leader.epoch === UNKNOWN ? undefined : log.endOffsetForEpoch(leader.epoch)
+  const isKnown = ours !== undefined && ours.epoch !== UNKNOWN && ours.endOffset !== UNKNOWN
+  const localEpochEnd = isKnown ? Math.min(ours.endOffset, log.logEndOffset) : log.logEndOffset
+  const offset = isKnown && ours.epoch !== leader.epoch ? localEpochEnd : Math.min(leader.endOffset, localEpochEnd)
+  const evidence = { reason: 'leader_divergence', leaderEpochEnd: leader.endOffset, localEpochEnd } as const
+  await partition.truncate(offset, evidence, from)
 }
 
 /** Truncates a log that ends above the leader's end. Restarts one that ends below the leader's start at that offset. */
 async function moveIntoRange(requested: RequestedPartition, requests: LeaderRequests): Promise<void> {
   const { partition, from } = requested
   const end = await requests.offset(requested, 'latest')
-  if (end < partition.log.logEndOffset) return await partition.truncateTo(end, from)
+  if (end < partition.log.logEndOffset)
+    return await partition.truncate(end, { reason: 'leader_log_end', leaderLogEnd: end }, from)
   const start = await requests.offset(requested, 'earliest')
   if (start > partition.log.logEndOffset) await partition.startAt(start, from)
 }

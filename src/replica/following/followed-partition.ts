@@ -1,10 +1,12 @@
 /** A partition that this node follows, with the changes that its fetcher makes to the log. */
 import assert from 'node:assert/strict'
 import { messageOf } from '../../core/errors.ts'
+import type { TruncationEvidence } from '../../core/evidence.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { deleteBelow, dropAndSkip, restartAbove, truncateFrom } from '../remove-records.ts'
 import { Replica } from '../replica.ts'
 
 /** Where the next fetch continues, and under which epoch. */
@@ -82,22 +84,22 @@ export class FollowedPartition extends Replica {
     await this.#change(from, async () => {
       this.raiseHighWatermark(Math.min(leader.highWatermark, this.log.logEndOffset))
       const start = Math.min(leader.logStartOffset, this.highWatermark)
-      if (start > this.log.logStartOffset) await this.log.raiseLogStartOffset(start)
+      await deleteBelow(this, start, { reason: 'leader_log_start', leaderLogStart: leader.logStartOffset })
     })
   }
 
   /** Drops everything from `offset` on. */
-  async truncateTo(offset: number, from: FollowPosition): Promise<void> {
+  async truncate(offset: number, evidence: TruncationEvidence, from: FollowPosition): Promise<void> {
     await this.#change(from, async () => {
-      await this.log.truncateTo(offset)
+      await truncateFrom(this, offset, evidence)
       this.clampHighWatermark()
     })
   }
 
-  /** Drops everything and begins at `offset`, the leader's log start. */
-  async startAt(offset: number, from: FollowPosition): Promise<void> {
+  /** Drops everything and begins at the leader's log start. */
+  async startAt(leaderLogStart: number, from: FollowPosition): Promise<void> {
     await this.#change(from, async () => {
-      await this.log.truncateFullyAndStartAt(offset)
+      await restartAbove(this, leaderLogStart, { reason: 'leader_log_start', leaderLogStart })
       this.clampHighWatermark()
     })
   }
@@ -122,8 +124,9 @@ export class FollowedPartition extends Replica {
     })
     this.#skippedEpoch = from.leaderEpoch
     await this.#change(from, async () => {
-      if (!start || !this.tails?.limit.maySkip(this)) return
-      await this.log.tail.startAt(start)
+      const evidence = this.tails?.limit.skipEvidence(this, leader.highWatermark)
+      if (!start || !evidence) return
+      await dropAndSkip(this, start, evidence)
       this.clampHighWatermark()
     })
   }

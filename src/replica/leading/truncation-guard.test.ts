@@ -104,7 +104,7 @@ for (const [kept, expected] of [
     await kill(2, 3, 1)
     await start(1, 2, 3)
     await kill(2, 3)
-    await mirror().truncateTo(3)
+    await mirror().truncate(3, { reason: 'restore', recordedOffset: 3 })
     await kill(1)
     await keepRecords(kept)
     await start(1, 2, 3)

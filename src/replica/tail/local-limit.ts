@@ -1,11 +1,13 @@
 /** Keeps the mirror logs of a node within `lockstep.log.local.max.bytes`, by dropping segments and delaying appends. */
 import { forEachBounded } from '../../core/bounded-work.ts'
 import { type Clock, sharedSleep, sleep } from '../../core/clock.ts'
+import type { DropEvidence } from '../../core/evidence.ts'
 import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { isStorageFailure } from '../log-failure.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { dropSegments } from '../remove-records.ts'
 import { inSyncBrokers, type TailedReplica, type TailPeers } from './tailed-replica.ts'
 
 export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'> {
@@ -66,6 +68,15 @@ export class LocalLimit {
    */
   maySkip(replica: TailedReplica): boolean {
     return this.#mayDrop(replica, replica.log.sizeBytes === 0 ? 1 : undefined)
+  }
+
+  /** Undefined unless the follower may skip. */
+  skipEvidence(replica: TailedReplica, leaderHighWatermark: number): DropEvidence | undefined {
+    if (!this.maySkip(replica)) return undefined
+    return {
+      ...this.#dropEvidence(replica, replica.log.sizeBytes === 0 ? 1 : undefined),
+      highWatermark: leaderHighWatermark,
+    }
   }
 
   /** Runs the append of a leader once there is room. Rejects with PartitionUnavailable if none is made in time. */
@@ -158,10 +169,10 @@ export class LocalLimit {
 
   /** Runs in the write queue, because a truncation lowers the high watermark. */
   async #drop(replica: TailedReplica, bytes: number): Promise<void> {
-    const { log, highWatermark } = replica
+    const { log } = replica
     if (replica.unavailable || !this.#mayDrop(replica)) return
     const before = log.sizeBytes
-    await log.tail.drop({ limit: highWatermark, bytes })
+    await dropSegments(replica, bytes, this.#dropEvidence(replica))
     this.#usedBytes -= before - log.sizeBytes
   }
 
@@ -202,15 +213,29 @@ export class LocalLimit {
   }
 
   /** The nodes count towards `min.insync.replicas`, so dropped records must have that many copies without them. */
-  #dropBlocker({ name, assignment, settings }: TailedReplica, copies = settings.minInsyncReplicas): string | undefined {
+  #dropEvidence(
+    { assignment, settings, highWatermark }: TailedReplica,
+    copies = settings.minInsyncReplicas,
+  ): DropEvidence {
     const image = this.#options.image()
-    const { replicas, addingReplicas, removingReplicas } = assignment
+    const settled = assignment.replicas.filter(id => isJavaBroker(image, id) && !assignment.addingReplicas.includes(id))
+    const requiredBrokers = Math.max(1, Math.min(copies, settled.length))
+    return {
+      reason: 'on_kafka_brokers',
+      highWatermark,
+      inSyncBrokers: inSyncBrokers(image, assignment),
+      requiredBrokers,
+    }
+  }
+
+  #dropBlocker(replica: TailedReplica, copies?: number): string | undefined {
+    const image = this.#options.image()
+    const { name } = replica
+    const { replicas, removingReplicas } = replica.assignment
     const brokers = replicas.filter(id => isJavaBroker(image, id))
     if (brokers.every(id => removingReplicas.includes(id)))
       return `${name} has no replica on a Kafka broker. Reassign it`
-    const settled = brokers.filter(id => !addingReplicas.includes(id))
-    const required = Math.max(1, Math.min(copies, settled.length))
-    const inSync = inSyncBrokers(image, assignment)
+    const { inSyncBrokers: inSync, requiredBrokers: required } = this.#dropEvidence(replica, copies)
     if (inSync.length >= required) return undefined
     const missing = brokers.filter(id => !inSync.includes(id)).join(' and broker ')
     return `${name} is on ${inSync.length} of the ${required} in-sync Kafka brokers that it needs. Bring back broker ${missing}`

@@ -23,7 +23,12 @@ for (const seed of [1, 3, 5])
       await cluster.elect(NODES[round % 2] ?? 0)
       await mirror.awaitLeader()
       const offset = Math.floor(mirror.leader.log.logEndOffset * (0.5 + random() / 2))
-      await mirror.done(new MirrorWriter(mirror.leader, mirror.replicas).truncateTo(offset))
+      await mirror.done(
+        new MirrorWriter(mirror.leader, mirror.replicas).truncate(offset, {
+          reason: 'restore',
+          recordedOffset: offset,
+        }),
+      )
       await mirror.append(1)
       await assertLikeFullCopy(mirror)
     }
@@ -103,7 +108,12 @@ test('a range is lost only once every broker has reported that it lacks it', asy
   mirror.cluster.replaceDisk(2)
   await mirror.cluster.start(2)
   await mirror.clock.advance(3000)
-  deepStrictEqual(mirror.leader.lostRange, { from: 0, to: mirror.leader.log.tail.startOffset, holders: [] })
+  deepStrictEqual(mirror.leader.lostRange, {
+    from: 0,
+    to: mirror.leader.log.tail.startOffset,
+    brokers: [1, 2],
+    holders: [],
+  })
   deepStrictEqual(
     BROKERS.map(id => mirror.replica(id).log.logEndOffset),
     [0, 0],
@@ -123,7 +133,8 @@ test('a standby that is elected before it has applied a truncation resigns, and 
   const truncating = BROKERS.map(id => mirror.replica(id) as FollowedPartition)
   await cluster.kill(1001, 'process')
   await mirror.awaitLeader()
-  for (const replica of truncating) await replica.truncateTo(10, replica.position)
+  for (const replica of truncating)
+    await replica.truncate(10, { reason: 'leader_log_end', leaderLogEnd: 10 }, replica.position)
   await mirror.clock.advance(10_000)
   deepStrictEqual(
     [1, 2, 1002].map(id => mirror.replica(id).log.logEndOffset),
@@ -157,7 +168,7 @@ test("a mirror's own retention, and the data at risk, include the dropped record
   await mirror.settle()
   const { leader } = mirror
   const from = (retentionMs: number, retentionBytes: number) =>
-    retainedFrom(leader, { retentionMs, retentionBytes }, 100)
+    retainedFrom(leader, { retentionMs, retentionBytes }, 100).then(of => of?.endOffset ?? 0)
   deepStrictEqual(
     [await from(90, -1), await from(-1, 60_000), await from(0, -1), await from(500, 1e6)],
     [10, 40, 100, 0],
@@ -177,7 +188,8 @@ test('a search that a broker responds to without an offset deletes nothing, and 
   ok(leader.log.tail.startOffset > 250)
   for (const findsNothing of [() => true, (time: bigint) => time >= 0n, (time: bigint) => time > 5n && time <= 150n]) {
     cluster.findsNothing = findsNothing
-    const from = (retentionMs: number) => retainedFrom(leader, { retentionMs, retentionBytes: -1 }, 300)
+    const from = (retentionMs: number) =>
+      retainedFrom(leader, { retentionMs, retentionBytes: -1 }, 300).then(of => of?.endOffset ?? 0)
     deepStrictEqual([await from(604_800_000), await from(290), await from(150), await from(0)], [0, 10, 150, 300])
     const offsetAt = async (time: bigint) => (await leader.whole.offsetForTimestamp(time))?.offset
     deepStrictEqual(await Promise.all([0n, 10n, 150n, 299n, 300n].map(offsetAt)), [0, 10, 150, 299, undefined])

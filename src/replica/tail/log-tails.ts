@@ -23,6 +23,8 @@ interface LedReplica extends TailedReplica {
 interface MissingRange {
   readonly from: number
   readonly to: number
+  /** The Kafka replicas. */
+  readonly brokers: readonly number[]
   /** The Kafka replicas that may still have it, such as one that is down. */
   readonly holders: readonly number[]
 }
@@ -96,7 +98,7 @@ export class LogTails {
     const { lacking, others = [] } = Object.groupBy(brokers, ([, end]) => (end >= 0 && end < to ? 'lacking' : 'others'))
     if (!lacking) return undefined
     const from = Math.max(log.logStartOffset, ...lacking.map(([, end]) => end))
-    return { from, to, holders: others.map(([id]) => id) }
+    return { from, to, brokers: brokers.map(([id]) => id), holders: others.map(([id]) => id) }
   }
 
   /** The dropped offsets that every Kafka replica has reported not to have. */

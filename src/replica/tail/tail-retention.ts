@@ -1,4 +1,6 @@
 /** Retention for a log of which this node has only the tail, and so cannot judge the segments. */
+
+import type { RetentionEvidence } from '../../core/evidence.ts'
 import { bytesAtRisk, type RetentionLimits } from '../../core/retention-limits.ts'
 import type { LogTails } from './log-tails.ts'
 import type { TailedReplica } from './tailed-replica.ts'
@@ -8,24 +10,29 @@ type Replica = TailedReplica & { readonly whole: LogReads; readonly tails: LogTa
 
 const SAMPLE_BYTES = 256 * 1024
 
-/** The offset below which a mirror's own retention deletes. Without `nowMs`, only the size counts. */
+/** What a mirror's own retention deletes. Without `nowMs`, only the size counts. */
 export async function retainedFrom(
   replica: Replica,
-  limits: RetentionLimits,
+  { retentionMs, retentionBytes }: RetentionLimits,
   nowMs: number | undefined,
-): Promise<number> {
-  const { log, settings, highWatermark } = replica
-  const isAged = limits.retentionMs >= 0 && nowMs !== undefined
-  const whole = replica.tails?.wholeLogOf(replica)
-  const byAge = isAged && whole ? await whole.expiredBelow(timestampOf(nowMs - limits.retentionMs)) : 0
+): Promise<RetentionEvidence | undefined> {
+  const { log, settings } = replica
+  const cutoffMs = retentionMs >= 0 && nowMs !== undefined ? Math.floor(nowMs - retentionMs) : 0
+  const endOffset = cutoffMs > 0 ? await replica.tails?.wholeLogOf(replica).expiredBelow(BigInt(cutoffMs)) : undefined
+  const byAge: RetentionEvidence | undefined =
+    endOffset === undefined
+      ? undefined
+      : { reason: 'retention_time', endOffset, largestTimestampMs: cutoffMs - 1, cutoffMs }
   // Compaction has shrunk the dropped ranges by an unknown amount, so their sizes are no evidence.
-  if (limits.retentionBytes < 0 || settings.compacts) return Math.min(byAge, highWatermark)
-  let bytes = 0
+  if (retentionBytes < 0 || settings.compacts) return byAge
+  let keptBytes = 0
   const kept = log.tail.sizes.findLast(({ sizeBytes }) => {
-    bytes += sizeBytes
-    return bytes >= limits.retentionBytes
+    keptBytes += sizeBytes
+    return keptBytes >= retentionBytes
   })
-  return Math.min(Math.max(byAge, kept?.baseOffset ?? 0), highWatermark)
+  return kept && kept.baseOffset > (endOffset ?? 0)
+    ? { reason: 'retention_size', endOffset: kept.baseOffset, keptBytes, retentionBytes }
+    : byAge
 }
 
 /** An estimate of what the brokers would delete with these limits. They delete only whole segments. */

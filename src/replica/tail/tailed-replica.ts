@@ -1,5 +1,6 @@
 /** What the modules of this folder need of a replica, and of the joined node that limits its logs. */
 import type { BrokerClient } from '../../client/broker-client.ts'
+import type { DeletionLog } from '../../core/deletion-log.ts'
 import type { SerialQueue } from '../../core/serial-queue.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -13,6 +14,7 @@ export interface TailedReplica {
   readonly index: number
   readonly name: string
   readonly log: PartitionLog
+  readonly deletions: DeletionLog
   readonly writes: SerialQueue
   readonly assignment: PartitionImage
   readonly settings: TopicSettings

@@ -166,7 +166,7 @@ test('a mirror that begins inside a batch at a high offset, with holes and an ab
     [0, 1, 2, 3, 4, 505, 506, 507, 512, 513, 3_000_000_000, 3_000_000_001],
   )
   // The source trims: followers drop what is below, and go on.
-  await mirror.raiseLogStart(START + 508)
+  await mirror.raiseLogStart(START + 508, { reason: 'source_log_start', sourceLogStart: START + 508 })
   await mirrored(mirror, [batch(START + 3_000_000_002, 5)])
   await assertReplicasEqual(fixture, 'mirrored', { fromOffset: START + 508 })
 })

@@ -6,7 +6,9 @@
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { ProducerState } from '../../../client/partition-requests.ts'
 import { type Clock, sleep } from '../../../core/clock.ts'
+import type { DeletionLog } from '../../../core/deletion-log.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { checkStart, type StartEvidence } from '../../../core/evidence.ts'
 import type { Logger } from '../../../core/logger.ts'
 import { incrementSequence, isControl, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
@@ -42,6 +44,7 @@ export interface LogCursorOptions {
   readonly store: Pick<WriterStore, 'refresh'>
   readonly requests: WriteRequests
   readonly producerIds: ProducerIds
+  readonly deletions: DeletionLog
   readonly requestTimeoutMs: number
   /** The brokers' `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs: number
@@ -376,11 +379,16 @@ export class LogCursor {
     return this.log.logEnd(this.#located())
   }
 
-  /** Deletes the records below `offset`. */
-  async deleteRecords(offset: number): Promise<void> {
+  /** The only way in which client mode removes records. */
+  async deleteBelow(offset: number, evidence: StartEvidence): Promise<void> {
     try {
-      const logStartOffset = await this.#options.requests.deleteRecords(this.#located(), offset, this.permit)
+      const target = this.#located()
+      const name = `${target.topic}-${target.partition}`
+      const from = this.log.state().logStartOffset
+      checkStart(name, offset, evidence)
+      const logStartOffset = await this.#options.requests.deleteRecords(target, offset, this.permit)
       this.log.learn({ logStartOffset })
+      this.#options.deletions.record(name, { from, to: offset }, evidence)
     } catch (error) {
       this.forgetPosition()
       throw refusalOf(error, offset, DELETE_REMEDIES)

@@ -324,10 +324,16 @@ test('a cleanup policy without delete fails a mirror only if it lasts', async ()
   const { fixture, node, log, clock } = await mirrored('rrr')
   const mirror = await fixture.result(node.appender.open(TOPIC_ID, 0))
   log.cleanupPolicy = 'compact'
-  await assert.rejects(fixture.result(mirror.raiseLogStart(1)), /POLICY_VIOLATION/)
+  await assert.rejects(
+    fixture.result(mirror.raiseLogStart(1, { reason: 'source_log_start', sourceLogStart: 1 })),
+    /POLICY_VIOLATION/,
+  )
   assert.equal(fixture.failures.get(0), undefined)
   await clock.advance(30_000)
-  await assert.rejects(fixture.result(mirror.raiseLogStart(1)), /POLICY_VIOLATION/)
+  await assert.rejects(
+    fixture.result(mirror.raiseLogStart(1, { reason: 'source_log_start', sourceLogStart: 1 })),
+    /POLICY_VIOLATION/,
+  )
   assert.match(fixture.failures.get(0) ?? '', /cleanup.policy includes delete/)
 })
 

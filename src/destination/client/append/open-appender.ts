@@ -1,5 +1,6 @@
 /** The Appender of client mode. It writes every committed record at its source offset through the client port. */
 import { type Clock, repeat } from '../../../core/clock.ts'
+import { DeletionLog } from '../../../core/deletion-log.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { BatchMerger } from './batch-merger.ts'
@@ -54,6 +55,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     requestTimeoutMs: client.options.settings.requestTimeoutMs,
     producerIdExpirationMs: options.producerIdExpirationMs ?? PRODUCER_ID_EXPIRATION_MS,
     merger,
+    deletions: new DeletionLog(options),
     producerIds: new ProducerIds(client.pool),
     markerPace: new BrokerPace(clock, options.markersPerSecond ?? MARKERS_PER_SECOND),
     startFill: new StartFill(new BrokerPace(clock, options.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND)),
@@ -83,6 +85,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
   })
 
   return {
+    deletions: parts.deletions,
     isolation: 'read_committed',
     comparison: 'record',
     tracksLeaderEpochs: false,

@@ -2,6 +2,7 @@
 import { hasErrorCode } from '../../../client/broker-error.ts'
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import type { StartEvidence } from '../../../core/evidence.ts'
 import type { Logger } from '../../../core/logger.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -158,7 +159,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     )
   }
 
-  raiseLogStart(offset: number, { isBehind } = { isBehind: false }): Promise<MirrorLogState> {
+  raiseLogStart(offset: number, evidence: StartEvidence, { isBehind } = { isBehind: false }): Promise<MirrorLogState> {
     return this.#supervised(async supervisor => {
       await this.#prepare(supervisor)
       const { logStartOffset, logEndOffset } = this.state()
@@ -166,14 +167,14 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       const target = Math.min(offset, hasMarkers && isBehind ? logEndOffset - 1 : logEndOffset)
       if (target <= logStartOffset) return
       const start = target < logEndOffset && hasMarkers ? await this.#searchable(target) : target
-      if (start > logStartOffset) await this.#deleteRecords(start)
+      if (start > logStartOffset) await this.#deleteBelow(start, evidence)
     })
   }
 
   /** A change of the cleanup policy can pass through `compact`, under which the broker refuses for a moment. */
-  async #deleteRecords(offset: number): Promise<void> {
+  async #deleteBelow(offset: number, evidence: StartEvidence): Promise<void> {
     try {
-      await this.#cursor.deleteRecords(offset)
+      await this.#cursor.deleteBelow(offset, evidence)
       this.#refusedSinceMs = undefined
     } catch (error) {
       if (!(error instanceof WriteRefused)) throw error

@@ -34,20 +34,22 @@ export class StartFill {
 
   async begin(cursor: LogCursor, offset: number): Promise<void> {
     // This deletes nothing. Fillers that could not be deleted would stay visible.
-    await cursor.deleteRecords(cursor.end)
+    await cursor.deleteBelow(cursor.end, { reason: 'fillers', fillersEnd: offset })
     await cursor.facts.save('startOffset', offset)
   }
 
   async complete(cursor: LogCursor, fill: Fill): Promise<void> {
     const { offset, signal } = fill
+    const evidence = { reason: 'fillers', fillersEnd: offset } as const
     while (cursor.end < offset) {
       const to = Math.min(offset, cursor.end + Math.min(ROUND_OFFSETS, this.#pace.perSecond))
       await this.#pace.take(cursor.leader, to - cursor.end, signal)
       await cursor.produce(this.#batches(cursor.end, to, fill), { traffic: 'fillers', signal })
       // The last batch stays, because a new replica rebuilds the producer's state from it.
-      if (cursor.end - cursor.log.state().logStartOffset > UNDELETED_MAX) await cursor.deleteRecords(cursor.end - 1)
+      if (cursor.end - cursor.log.state().logStartOffset > UNDELETED_MAX)
+        await cursor.deleteBelow(cursor.end - 1, evidence)
     }
-    await cursor.deleteRecords(offset)
+    await cursor.deleteBelow(offset, evidence)
     await cursor.facts.remove('startOffset')
   }
 

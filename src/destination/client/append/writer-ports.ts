@@ -1,6 +1,7 @@
 /** What the appender of client mode needs from the other parts of the adapter, and what it offers to them. */
 import type { BrokerClient } from '../../../client/broker-client.ts'
 import type { Connection, Connections } from '../../../client/shared-requests.ts'
+import type { DeletionLog } from '../../../core/deletion-log.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { Appender, NodeLog } from '../../../link/ports/index.ts'
 import type { Membership, Store } from '../members/members.ts'
@@ -86,6 +87,7 @@ export interface FinishedLog {
 }
 
 export interface ClientAppender extends Appender {
+  readonly deletions: DeletionLog
   /** The log of any partition, as far as it is replicated. Its state is that of the last `refresh`. */
   openForReading(topicId: Uuid, partition: number): Promise<NodeLog>
   /**

@@ -4,6 +4,7 @@
  * same condition again.
  */
 
+import type { TruncationEvidence } from '../../../core/evidence.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { MirrorLog } from '../../ports/index.ts'
 import { type BothCopies, endOfBatchesBelow, queryBounds } from './compare-batches.ts'
@@ -20,7 +21,9 @@ export interface RepairParts {
 
 export interface TruncationParts extends RepairParts {
   /** Resolves when the truncation is durable. */
-  readonly truncate: (offset: number) => Promise<void>
+  readonly truncate: (offset: number, evidence: TruncationEvidence) => Promise<void>
+  /** The link's `mirror.unclean.truncation.policy`. */
+  readonly policy: 'truncate'
 }
 
 /**
@@ -51,7 +54,7 @@ export async function skipDeleted(
   await log.assertMaySkip?.()
   // The log restarts, like that of a follower at the source. Its open transactions may have ended inside the gap.
   // Unless they are dropped or aborted here, they would block read_committed consumers forever.
-  if (followLogStart) await log.raiseLogStart(logEndOffset)
+  if (followLogStart) await log.raiseLogStart(logEndOffset, { reason: 'source_log_start', sourceLogStart: earliest })
   await closeTransactions(next)
   if (log.state().logEndOffset < next) await log.startAt(next)
   return { lost, message }
@@ -90,7 +93,7 @@ export async function truncateToSource(
   parts: TruncationParts,
   reason: string,
 ): Promise<undefined | { truncated: string } | { refused: string }> {
-  const { copies, ledger } = parts
+  const { copies, ledger, policy } = parts
   const { log } = copies
   const { logEndOffset } = log.state()
   const found = await findDivergencePoint(copies, ledger.ranges(logEndOffset))
@@ -103,17 +106,18 @@ export async function truncateToSource(
     (verified
       ? ''
       : '; the truncation offset could not be verified, because the source has deleted the earlier records')
-  await truncateReported(parts, offset, truncated)
+  await truncateReported(parts, offset, { reason: 'source_divergence', sharedEnd: offset, policy }, truncated)
   return { truncated }
 }
 
 export async function truncateReported(
   { truncate, ledger, report }: TruncationParts,
   offset: number,
+  evidence: TruncationEvidence,
   message: string,
 ): Promise<void> {
   await report('truncation', message)
-  await truncate(offset)
+  await truncate(offset, evidence)
   // The epochs go last. After a crash before the truncation is durable, they are what reveals the divergent tail.
   await ledger.truncateTo(offset)
 }

@@ -27,6 +27,7 @@ export async function truncateTails(context: Context, record: MirrorRecord, phas
         context.destination,
         { topicId: record.topicId, partition: truncation.partition },
         truncation.offset,
+        { reason: 'restore', recordedOffset: truncation.offset },
       )
     }
     return { ...truncation, log }

@@ -35,13 +35,15 @@ export async function endsAt(
   // Without a transfer no other leader has appended, and this node has not begun the leader epoch that a truncation
   // needs.
   if (!takeoverOf(parts).transfer || logEndOffset < stopOffset) return false
-  if ((await countRecords(log, stopOffset)) > 0) return false
+  const records = await countRecords(log, stopOffset)
+  if (records > 0) return false
   parts.logger.warn('truncating transaction markers beyond the switchover offset', {
     partition,
     stopOffset,
     logEndOffset,
   })
-  await truncateLog(parts.destination, { topicId, partition }, stopOffset)
+  const evidence = { reason: 'foreign_markers', firstOffset: stopOffset, records } as const
+  await truncateLog(parts.destination, { topicId, partition }, stopOffset, evidence)
   await awaitReplicasTruncated(parts.clock, partition, log)
   parts.incidents.count('fork')
   return true
