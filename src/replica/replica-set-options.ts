@@ -1,6 +1,7 @@
 /** The options of a ReplicaSet. */
 import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
+import type { Random } from '../core/random.ts'
 import type { LogStore } from '../log/log-store.ts'
 import type { ReplicaPeers } from './replica-peers.ts'
 
@@ -25,5 +26,7 @@ export interface ReplicaSetOptions {
   /** Absent on a standalone node, which leads all its partitions. */
   readonly peers?: ReplicaPeers
   readonly clock: Clock
+  /** For the jitter of retries. */
+  readonly random?: Random
   readonly logger: Logger
 }

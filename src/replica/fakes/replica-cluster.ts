@@ -1,12 +1,13 @@
 /**
- * A cluster of ReplicaSets in one process: a controller with Kafka's rules for one partition, brokers that can be
- * killed, and connections between them; for tests of leading and following.
+ * A cluster of ReplicaSets in one process: a controller with Kafka's rules for one topic, brokers that can be
+ * killed or slowed, and connections between them; for tests of leading and following.
  */
-import type { ManualClock } from '../../core/fakes/manual-clock.ts'
+import type { Fetched } from '../../client/partition-requests.ts'
+import { type Clock, sleep } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import { randomUuid } from '../../core/uuid.ts'
-import { MemoryFileSystem } from '../../log/fakes/memory-file-system.ts'
+import { MemoryFileSystem, systemError } from '../../log/fakes/memory-file-system.ts'
 import { LogStore } from '../../log/log-store.ts'
 import type { ApiError, IsrChange } from '../../metadata/controller-port.ts'
 import { LOCKSTEP_LISTENER, lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
@@ -14,17 +15,20 @@ import { type MetadataDelta, wholeImageDelta } from '../../metadata/metadata-del
 import { emptyImage, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import type { LeaderConnection } from '../following/follow-request.ts'
 import type { Replica } from '../replica.ts'
 import { ReplicaSet } from '../replica-set.ts'
 import { SEGMENT_SHARE } from '../tail/local-limit.ts'
+import type { TailPeers } from '../tail/tailed-replica.ts'
 import { assignmentOf } from './open-partition.ts'
 import { servedBrokers } from './served-brokers.ts'
 import { respondToFollower } from './served-follower.ts'
 
 export const TOPIC = 'orders'
 const TOPIC_ID = randomUuid()
-/** Kafka waits longer for a lagging follower; nothing here lags for long. */
+/** Kafka waits longer for a lagging follower. */
 const LAG_MS = '2000'
+const THROTTLED: Fetched = { records: Buffer.alloc(0), highWatermark: -1, preferredReadReplica: -1 }
 
 interface Member {
   readonly id: number
@@ -32,14 +36,28 @@ interface Member {
   epoch: number
   fenced: boolean
   running: { readonly replicas: ReplicaSet; readonly logs: LogStore } | undefined
+  /** The delivery of the images that it has yet to get. */
+  lateImages: Promise<void> | undefined
+}
+
+/** How late a broker gets each kind of message. */
+export interface Delays {
+  /** The responses of its leaders. */
+  readonly fetchMs?: number
+  /** A node's requests for dropped records. Their responses take as long. */
+  readonly readMs?: number
+  readonly metadataMs?: number
 }
 
 interface ReplicaClusterOptions {
-  readonly clock: ManualClock
+  readonly clock: Clock
   readonly random: Random
   readonly brokers: readonly number[]
+  /** The replicas of each partition. The default is one partition on all brokers. */
+  readonly assignments?: readonly (readonly number[])[]
   /** Makes the brokers with ids above 1000 Lockstep nodes that keep this much. */
   readonly localBytesMax?: number
+  readonly kindOf?: TailPeers['kindOf']
   /** The properties of every broker. */
   readonly file?: Readonly<Record<string, string>>
 }
@@ -49,12 +67,16 @@ export class ReplicaCluster {
   readonly unreachable = new Set<number>()
   /** Selects the searches by time that the brokers respond to without an offset, as Kafka can. */
   findsNothing = (_timestamp: bigint): boolean => false
+  /** Brokers whose client quota empties the responses to a node's fetches of dropped records. */
+  readonly throttling = new Set<number>()
+  /** By broker id. */
+  readonly delays = new Map<number, Delays>()
   readonly #options: ReplicaClusterOptions
-  readonly #clock: ManualClock
+  readonly #clock: Clock
   readonly #random: Random
   readonly #clusterId = randomUuid()
   readonly #members: Member[]
-  #partition: PartitionImage
+  readonly #partitions: PartitionImage[]
   #offset = 0
   #publishing: Promise<void> = Promise.resolve()
 
@@ -62,19 +84,28 @@ export class ReplicaCluster {
     this.#options = options
     this.#clock = options.clock
     this.#random = options.random
-    const [leader = -1] = options.brokers
-    this.#partition = assignmentOf({ replicas: [...options.brokers], isr: [...options.brokers], leader })
+    this.#partitions = (options.assignments ?? [options.brokers]).map(replicas =>
+      assignmentOf({ replicas: [...replicas], isr: [...replicas], leader: replicas[0] ?? -1 }),
+    )
     this.#members = options.brokers.map(id => ({
       id,
       fs: new MemoryFileSystem(),
       epoch: id,
       fenced: true,
       running: undefined,
+      lateImages: undefined,
     }))
   }
 
+  /** The first partition. */
   get partition(): PartitionImage {
-    return this.#partition
+    return this.assignment(0)
+  }
+
+  assignment(index: number): PartitionImage {
+    const found = this.#partitions[index]
+    if (!found) throw new Error(`no partition ${index}`)
+    return found
   }
 
   /** Ids of those that run. */
@@ -82,9 +113,9 @@ export class ReplicaCluster {
     return this.#members.flatMap(({ id, running }) => (running ? id : []))
   }
 
-  replica(id: number): Replica | undefined {
+  replica(id: number, index = 0): Replica | undefined {
     try {
-      return this.#member(id).running?.replicas.lookupReplica(TOPIC_ID, 0)
+      return this.#member(id).running?.replicas.lookupReplica(TOPIC_ID, index)
     } catch {
       return undefined
     }
@@ -99,10 +130,7 @@ export class ReplicaCluster {
     const member = this.#member(id)
     const clock = this.#clock
     const bytesMax = id > 1000 ? this.#options.localBytesMax : undefined
-    const client = servedBrokers(
-      broker => (this.unreachable.has(broker) ? undefined : this.replica(broker)),
-      timestamp => this.findsNothing(timestamp),
-    )
+    const { kindOf = () => 'mirror' } = this.#options
     const logs = await LogStore.open({
       tails: bytesMax === undefined ? undefined : { segmentBytesMax: bytesMax * SEGMENT_SHARE },
       directory: '/data',
@@ -121,9 +149,10 @@ export class ReplicaCluster {
         alterPartition: changes => this.#alterPartition(id, changes),
         brokerEpoch: () => member.epoch,
         resign: () => void this.#resign(id),
-        tails: bytesMax === undefined ? undefined : { bytesMax, client, kindOf: () => 'mirror' },
+        tails: bytesMax === undefined ? undefined : { bytesMax, client: this.#client(), kindOf },
       },
       clock,
+      random: this.#random,
       logger: silentLogger,
     })
     member.running = { replicas, logs }
@@ -138,8 +167,14 @@ export class ReplicaCluster {
     member.running = undefined
     if (how === 'machine') member.fs.crash(this.#random)
     else member.fs.kill()
-    await running?.replicas.close().catch(() => {})
+    // The dead process must not write to the disk while it is closed, or afterwards.
+    const { fs } = member
+    const { failWhen } = fs
+    fs.failWhen = ({ path }) => systemError('EIO', path)
     this.#fence(id)
+    await running?.replicas.close().catch(() => {})
+    await running?.logs.close().catch(() => {})
+    fs.failWhen = failWhen
     await this.publish()
   }
 
@@ -154,18 +189,18 @@ export class ReplicaCluster {
   }
 
   /** Begins a new leader epoch, also for the same leader. */
-  async elect(id: number): Promise<void> {
-    this.#elect(id)
+  async elect(id: number, index = 0): Promise<void> {
+    this.#elect(id, index)
     await this.publish()
   }
 
   /** As ElectLeaders PREFERRED. */
   async electPreferred(): Promise<void> {
-    const [preferred = -1] = this.#partition.replicas
-    if (this.#partition.leader === preferred || !this.#partition.isr.includes(preferred)) return
-    if (this.#member(preferred).fenced) return
-    this.#elect(preferred)
-    await this.publish()
+    for (const [index, { replicas, leader, isr }] of this.#partitions.entries()) {
+      const [preferred = -1] = replicas
+      if (leader !== preferred && isr.includes(preferred) && !this.#member(preferred).fenced)
+        await this.elect(preferred, index)
+    }
   }
 
   /** Gives everybody the present image, one after the other. */
@@ -191,28 +226,35 @@ export class ReplicaCluster {
 
   #fence(id: number): void {
     this.#member(id).fenced = true
-    const { isr, leader, replicas } = this.#partition
-    const left = isr.filter(one => one !== id)
-    if (left.length > 0 && isr.includes(id)) this.#change({ isr: left })
-    if (leader === id)
-      this.#elect(replicas.find(one => this.#partition.isr.includes(one) && !this.#member(one).fenced) ?? -1)
+    for (const [index, { isr, leader, replicas }] of this.#partitions.entries()) {
+      const left = isr.filter(one => one !== id)
+      if (left.length > 0 && isr.includes(id)) this.#change(index, { isr: left })
+      if (leader === id) this.#elect(replicas.find(one => left.includes(one) && !this.#member(one).fenced) ?? -1, index)
+    }
   }
 
   #unfence(id: number): void {
     this.#member(id).fenced = false
-    if (this.#partition.leader < 0 && this.#partition.isr.includes(id)) this.#elect(id)
+    for (const [index, { leader, isr }] of this.#partitions.entries())
+      if (leader < 0 && isr.includes(id)) this.#elect(id, index)
   }
 
   async #publishOnce(): Promise<void> {
     const image = this.#image()
     const delta: MetadataDelta = wholeImageDelta(image)
-    for (const { running } of this.#members) await running?.replicas.onImage(image, delta).catch(() => {})
+    for (const member of this.#members) {
+      const { id, running, lateImages } = member
+      const apply = async (): Promise<void> => await running?.replicas.onImage(image, delta).catch(() => {})
+      const delayMs = this.delays.get(id)?.metadataMs
+      if (delayMs === undefined && !lateImages) await apply()
+      else member.lateImages = Promise.all([lateImages, sleep(this.#clock, delayMs ?? 0)]).then(apply)
+    }
   }
 
   #image(): MetadataImage {
     const image = emptyImage(this.#clusterId)
     const topics = image.topics.edit()
-    topics.set(TOPIC_ID, { name: TOPIC, id: TOPIC_ID, partitions: [this.#partition] })
+    topics.set(TOPIC_ID, { name: TOPIC, id: TOPIC_ID, partitions: [...this.#partitions] })
     const topicIds = image.topicIds.edit()
     topicIds.set(TOPIC, TOPIC_ID)
     const brokers = new Map(
@@ -235,11 +277,32 @@ export class ReplicaCluster {
     return { ...image, offset: ++this.#offset, brokers, topics: topics.finish(), topicIds: topicIds.finish() }
   }
 
-  #connect(from: number, to: number) {
+  #connect(from: number, to: number): Promise<LeaderConnection> {
     const { running } = this.#member(to)
     if (!running || !this.#member(from).running) throw new ConnectionError('tcp', `broker ${to} is not there`)
     const isOpen = () => this.#member(to).running === running && this.#member(from).running !== undefined
-    return Promise.resolve(respondToFollower({ replicas: running.replicas, clock: this.#clock, isOpen }))
+    const delayMs = () => this.delays.get(from)?.fetchMs
+    return Promise.resolve(respondToFollower({ replicas: running.replicas, clock: this.#clock, isOpen, delayMs }))
+  }
+
+  #client(): TailPeers['client'] {
+    const send = async <T>(id: number, index: number, request: (to: TailPeers['client']) => Promise<T>): Promise<T> => {
+      const delayMs = this.delays.get(id)?.readMs
+      const brokers = servedBrokers(
+        broker => (this.unreachable.has(broker) ? undefined : this.replica(broker, index)),
+        timestamp => this.findsNothing(timestamp),
+      )
+      if (delayMs === undefined) return await request(brokers)
+      await sleep(this.#clock, delayMs)
+      return await request(brokers).finally(() => sleep(this.#clock, delayMs))
+    }
+    return {
+      fetch: (id, range) =>
+        send(id, range.partition, async to => (this.throttling.has(id) ? THROTTLED : await to.fetch(id, range))),
+      findRecord: (id, lookup) => send(id, lookup.partition, to => to.findRecord(id, lookup)),
+      endOfEpoch: (id, lookup) => send(id, lookup.partition, to => to.endOfEpoch(id, lookup)),
+      producerStates: (id, topic, index) => send(id, index, to => to.producerStates(id, topic, index)),
+    }
   }
 
   async #alterPartition(from: number, changes: readonly IsrChange[]): Promise<(ApiError & IsrChange)[]> {
@@ -251,7 +314,7 @@ export class ReplicaCluster {
   }
 
   #judge(from: number, change: IsrChange): number {
-    const { leader, leaderEpoch, partitionEpoch, isr } = this.#partition
+    const { leader, leaderEpoch, partitionEpoch, isr } = this.assignment(change.partition)
     if (change.leaderEpoch > leaderEpoch || change.partitionEpoch > partitionEpoch) return ErrorCode.NOT_CONTROLLER
     if (change.leaderEpoch < leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH
     if (leader !== from) return ErrorCode.INVALID_REQUEST
@@ -262,16 +325,17 @@ export class ReplicaCluster {
       return !isr.includes(id) && (fenced || (claimed !== -1 && claimed !== epoch))
     })
     if (unfit) return ErrorCode.INELIGIBLE_REPLICA
-    this.#change({ isr: change.isr })
+    this.#change(change.partition, { isr: change.isr })
     return ErrorCode.NONE
   }
 
-  #elect(leader: number): void {
-    this.#change({ leader, leaderEpoch: this.#partition.leaderEpoch + 1 })
+  #elect(leader: number, index: number): void {
+    this.#change(index, { leader, leaderEpoch: this.assignment(index).leaderEpoch + 1 })
   }
 
-  #change(fields: Partial<PartitionImage>): void {
-    this.#partition = { ...this.#partition, ...fields, partitionEpoch: this.#partition.partitionEpoch + 1 }
+  #change(index: number, fields: Partial<PartitionImage>): void {
+    const before = this.assignment(index)
+    this.#partitions[index] = { ...before, ...fields, partitionEpoch: before.partitionEpoch + 1 }
   }
 
   #member(id: number): Member {

@@ -3,7 +3,7 @@
  * codec.
  */
 
-import type { Clock } from '../../core/clock.ts'
+import { type Clock, sleep } from '../../core/clock.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { FetchApi, type FetchRequest, type FetchResponse } from '../../protocol/messages/01-fetch.ts'
@@ -25,6 +25,8 @@ interface Served {
   readonly replicas: ReplicaSet
   readonly clock: Clock
   readonly isOpen: () => boolean
+  /** How long the next response takes to reach the follower. */
+  readonly delayMs: () => number | undefined
 }
 
 export function respondToFollower(served: Served): LeaderConnection {
@@ -55,6 +57,9 @@ export function respondToFollower(served: Served): LeaderConnection {
         gone,
       ])
       assertOpen()
+      const delayMs = served.delayMs()
+      if (delayMs !== undefined) await sleep(served.clock, delayMs, closing.signal)
+      if (closed) assertOpen()
       return { version, response: api.response.decode(response, version), release: () => {} }
     },
   }

@@ -4,7 +4,7 @@ import { forEachBounded } from '../../core/bounded-work.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import { systemRandom } from '../../core/random.ts'
+import { type Random, systemRandom } from '../../core/random.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { BatchError } from '../../protocol/batches/batch-error.ts'
 import { isStorageFailure } from '../log-failure.ts'
@@ -31,6 +31,7 @@ export interface FetcherOptions {
   readonly storageFailed: (partition: FollowedPartition, error: unknown) => void
   readonly flushSoon: (partition: FollowedPartition) => void
   readonly clock: Clock
+  readonly random?: Random
   readonly logger: Logger
 }
 
@@ -47,7 +48,7 @@ export class LeaderFetcher {
   /** The partitions in fetch order, each with the time at which its backoff ends. */
   readonly #partitions = new Map<FollowedPartition, number>()
   readonly #closing = new AbortController()
-  readonly #backoff = new Backoff({ initialMs: RECONNECT_MS, maxMs: RECONNECT_MS_MAX, random: systemRandom })
+  readonly #backoff: Backoff
   #connection: LeaderConnection | undefined
   #suspended = 0
   #wake: (() => void) | undefined
@@ -56,6 +57,8 @@ export class LeaderFetcher {
   constructor(leaderId: number, options: FetcherOptions) {
     this.#options = options
     this.#leaderId = leaderId
+    const { random = systemRandom } = options
+    this.#backoff = new Backoff({ initialMs: RECONNECT_MS, maxMs: RECONNECT_MS_MAX, random })
     this.#logger = options.logger.child({ component: 'follower', leader: leaderId })
     this.#running = this.#run()
   }
