@@ -14,7 +14,8 @@ import { linkNameProblem } from '../link/config/topic-rules.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
 import { dependenciesOf, referencedSecurity } from '../plan/client-references.ts'
-import { earlierFiles, writePlan } from '../plan/files/plan-directory.ts'
+import { earlierFiles, PlanDirectoryError } from '../plan/files/earlier-files.ts'
+import { writePlan } from '../plan/files/plan-directory.ts'
 import { makePlan } from '../plan/make-plan.ts'
 import { type ClusterAccess, modes, type NodeAddress, type PlanRequest, purposes } from '../plan/plan-request.ts'
 import { withCluster } from './open-cluster.ts'
@@ -44,12 +45,10 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
   const settings = settingsOf(options)
   if (UNSAFE_PATH.test(resolve(directory)))
     throw new UsageError('the path of --directory must not contain : , { } " or \\')
-  const earlier = await earlierFiles(directory).catch(error =>
-    Promise.reject(new UsageError(`--directory: ${messageOf(error)}`)),
-  )
+  const earlier = [...(await earlierFiles(directory).catch(asUsageError)).ofPlan.keys()]
   if (earlier.length > 0 && !options.force)
     throw new UsageError(
-      `${directory} has files of an earlier plan, or with their names: ${earlier.join(', ')}. Add --force to replace them, or choose another --directory`,
+      `${directory} has files of an earlier plan: ${earlier.join(', ')}. Add --force to replace them, or choose another --directory`,
     )
   const progress = (step: string): void => context.terminal.err(`${step}…\n`)
   const made = await withAccess('source', options.sourceBootstrapServer, options.sourceCommandConfig, source => {
@@ -67,10 +66,14 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
       comment,
       isInline: mapping => mapping.has('patternType') || mapping.has('permissionType'),
     }),
-  )
+  ).catch(asUsageError)
   if (context.format === 'human') printPlan(context, made, directory)
   else printData(context, { ...planData(made), directory: resolve(directory), files })
   return made.findings.some(({ status }) => status === 'FAILED') ? EXIT.partly : EXIT.ok
+}
+
+function asUsageError(error: unknown): never {
+  throw error instanceof PlanDirectoryError ? new UsageError(`--directory: ${error.message}`) : error
 }
 
 function choiceOf<T extends string>(flag: string, text: string, allowed: readonly T[]): T {

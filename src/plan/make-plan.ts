@@ -2,14 +2,13 @@
 
 import { hostname } from 'node:os'
 import { messageOf } from '../core/errors.ts'
-import { AclResource } from '../metadata/authorizer.ts'
 import { applicationsOf } from './applications.ts'
 import { chooseMode, type ModeChoice } from './choose-mode.ts'
 import { estimate, fillOf } from './estimates.ts'
 import type { Plan } from './plan.ts'
 import { planFindings } from './plan-findings.ts'
 import type { PlanRequest } from './plan-request.ts'
-import { type ClusterScan, scanCluster } from './scan/cluster-scan.ts'
+import { type ClusterScan, hasTopicWildcard, scanCluster } from './scan/cluster-scan.ts'
 import { deniesAnyTopic, destinationGrants, sourceGrants } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
 import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
@@ -32,15 +31,16 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     scan !== undefined && scan.acls !== 'no authorizer' && !scan.usesIam
   const blocksWrites = purpose === 'migration' && hasAuthorizer(source)
   progress('Checking permissions')
-  const [ofSource, ofDestination, sourceAllowsEveryone] = await Promise.all([
+  const [ofSource, ofDestination, deniesOthers] = await Promise.all([
     sourceGrants(source, blocksWrites),
     destination && choice.mode === 'client' ? destinationGrants(destination, source) : [],
-    request.sourceAllowsEveryone ?? allowsEveryone(source),
+    deniesAnyTopic(source),
   ])
+  const sourceAllowsEveryone = request.sourceAllowsEveryone ?? allowsEveryone(source, deniesOthers)
   // Without its ACLs, a source that allows access to other topics does not reveal those that it denies.
   const hidesTopics =
     ofSource.some(({ resource, name }) => resource === 'TOPIC' && name !== '__lockstep_status') ||
-    (source.acls === undefined && sourceAllowsEveryone !== false)
+    (source.acls === undefined && sourceAllowsEveryone !== false && !deniesOthers)
   const whole = { ...source, selected: hidesTopics ? [...source.selected, HIDDEN_TOPIC] : source.selected }
   const basis = { mode: choice.mode, fill: fillOf(whole, brokers), lineBytesPerSecond: request.bytesPerSecond }
   const facts = {
@@ -61,13 +61,16 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
   return { ...facts, findings: planFindings(facts) }
 }
 
-/** Brokers hide the value, so it can only be known to be false. With a wildcard ACL, it has no effect on topics. */
-async function allowsEveryone(source: SourceScan): Promise<boolean | undefined> {
+/**
+ * Brokers hide the value, so it can only be known to be false: a broker lists its authorizer but not this property, or
+ * it denies a topic that provably has no ACL. With `false`, a cutover creates a first ACL that keeps no reader's access.
+ */
+export function allowsEveryone(source: ClusterScan, deniesOthers: boolean): false | undefined {
   const { brokerConfig, acls, manager } = source
-  if (brokerConfig && !manager && !brokerConfig.has('allow.everyone.if.no.acl.found')) return false
-  const hasWildcard =
-    Array.isArray(acls) && acls.some(acl => acl.resourceType === AclResource.TOPIC && acl.resourceName === '*')
-  return hasWildcard || (await deniesAnyTopic(source)) ? false : undefined
+  const isUnset =
+    brokerConfig?.get('authorizer.class.name')?.value && !brokerConfig.has('allow.everyone.if.no.acl.found')
+  if (isUnset && !manager) return false
+  return deniesOthers && Array.isArray(acls) && !hasTopicWildcard(source) ? false : undefined
 }
 
 /** Brokers on loopback run on this machine. Only Kafka brokers and clients need to reach a single node. */

@@ -11,6 +11,7 @@ import type { AbortedTransactions } from '../../link/ports/index.ts'
 import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
 import { isRefusal, missingPermission } from '../../metadata/missing-permission.ts'
+import { probeName } from '../../metadata/probe-names.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { InitProducerIdApi } from '../../protocol/messages/22-init-producer-id.ts'
 import { DescribeTransactionsApi } from '../../protocol/messages/65-describe-transactions.ts'
@@ -29,8 +30,8 @@ interface Transaction {
 
 const ongoing = 'Ongoing'
 const endingStates: ReadonlySet<string> = new Set(['PrepareCommit', 'PrepareAbort', 'PrepareEpochFence'])
-/** An unused transactional id. Permission to describe it is taken as permission to describe all ids. */
-const probeId = 'lockstep-may-it-describe-all'
+/** No prefixed ACL matches this transactional id. Permission to describe it is taken as permission to describe all ids. */
+const probeId = probeName('')
 /** The value is irrelevant: the next producer with this transactional id sets its own timeout. */
 const timeoutMs = 1
 const REMEMBERED_MAX = 10_000

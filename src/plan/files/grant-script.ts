@@ -92,7 +92,7 @@ const REVOCATIONS = '# The grants that this plan and earlier ones have proposed.
 /** Undefined if no plan in this directory has proposed a grant. A later plan no longer finds the granted ones missing. */
 export function uninstallScript(plan: Plan, earlierScript: string): UninstallScript | undefined {
   const { destination } = plan
-  const earlier = earlierScript.split(REVOCATIONS).slice(1).join(REVOCATIONS)
+  const earlier = earlierScript.replace(/\n*$/, '\n').split(REVOCATIONS).slice(1).join(REVOCATIONS)
   const added = toolCommands(plan, '--remove --force').map(command => `${command}\n`)
   const revocations = earlier + added.filter(command => !earlier.includes(command)).join('')
   if (revocations === '') return undefined

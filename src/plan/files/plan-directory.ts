@@ -1,8 +1,10 @@
 /** Writes the files of a plan. */
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { readUserText } from '../../core/user-file.ts'
 import type { Plan } from '../plan.ts'
+import { type EarlierFiles, earlierFiles, PlanDirectoryError } from './earlier-files.ts'
 import { grantScript, sidesToGrant, uninstallScript } from './grant-script.ts'
 import { helmValues } from './helm-values.ts'
 import { linkEntry } from './link-entry.ts'
@@ -11,19 +13,13 @@ import { nodeFileOf, runbook } from './runbook.ts'
 
 export type FormatYaml = (data: object, comment: string) => string
 
-/** A plan writes these again. It never replaces the secret key or the users, which running nodes depend on. */
-const GENERATED =
-  /^(RUNBOOK\.md|links\.yaml|values\.yaml|context\.json|(grants|uninstall)\.sh|node(-\d+)?\.properties)$/
-
-/** The files of an earlier plan, which the operator may have edited. */
-export async function earlierFiles(directory: string): Promise<string[]> {
-  const names = await readdir(directory).catch(error => (error.code === 'ENOENT' ? [] : Promise.reject(error)))
-  return names.filter(name => GENERATED.test(name))
-}
-
-/** Resolves to the names of the files. */
+/**
+ * Resolves to the names of the files. It never replaces the secret key or the users, which running nodes depend on.
+ * Rejects with PlanDirectoryError if a file that no plan wrote is in the way.
+ */
 export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: FormatYaml): Promise<string[]> {
   const directory = resolve(shownDirectory)
+  const earlier = await earlierFiles(directory)
   await mkdir(directory, { recursive: true })
   const once = (name: string, text: string): Promise<void> =>
     writeFile(join(directory, name), text, { mode: 0o600, flag: 'wx' }).catch(error => {
@@ -32,7 +28,7 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
   await once('secret.key', `${randomBytes(32).toString('base64')}\n`)
   await once('users', `lockstep-${randomBytes(4).toString('hex')}: ${randomBytes(18).toString('base64url')}\n`)
   await once('.gitignore', `secret.key\nusers\n${BROKER_FILE}\ndata-*/\n`)
-  const user = /^([\w.-]+):/m.exec(await readFile(join(directory, 'users'), 'utf8'))?.[1]
+  const user = /^\s*([\w.-]+)\s*:/m.exec(await readUserText(join(directory, 'users')))?.[1]
   if (user === undefined) throw new Error(`${join(shownDirectory, 'users')} names no user. Delete it, and plan again`)
   const place = { directory, user }
   const helm = helmValues(plan, place)
@@ -42,7 +38,7 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
     password: `\${file:${join(directory, 'users')}:${user}}`,
     cluster: plan.destination?.clusterId,
   }
-  const uninstall = uninstallScript(plan, await readFile(join(directory, 'uninstall.sh'), 'utf8').catch(() => ''))
+  const uninstall = uninstallScript(plan, earlier.ofPlan.get('uninstall.sh') ?? '')
   const files = new Map([
     ['RUNBOOK.md', runbook(plan, { place, shownDirectory, uninstall })],
     ...plan.nodes.map(
@@ -57,7 +53,33 @@ export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: 
     ...(sidesToGrant(plan).length > 0 ? [['grants.sh', grantScript(plan)] as const] : []),
     ...(uninstall ? [['uninstall.sh', uninstall.text] as const] : []),
   ])
-  for (const name of await earlierFiles(directory)) if (!files.has(name)) await rm(join(directory, name))
-  for (const [name, text] of files) await writeFile(join(directory, name), text)
+  await replaceFiles(directory, earlier, files)
   return [...files.keys(), 'secret.key', 'users']
+}
+
+/** Deletes and overwrites only `earlier.ofPlan`. It changes nothing if another file has one of the new names. */
+export async function replaceFiles(
+  directory: string,
+  { ofPlan, foreign }: EarlierFiles,
+  files: ReadonlyMap<string, string>,
+): Promise<void> {
+  const inTheWay = foreign.filter(name => files.has(name))
+  if (inTheWay.length > 0)
+    throw new PlanDirectoryError(
+      `${directory} has files that lockstep plan did not write, or no longer recognizes: ${inTheWay.join(', ')}. ` +
+        'Move them away, or choose another directory',
+    )
+  for (const name of ofPlan.keys()) if (!files.has(name)) await rm(join(directory, name))
+  for (const [name, text] of files) {
+    const path = join(directory, name)
+    if (ofPlan.has(name)) await overwrite(path, text)
+    else await writeFile(path, text, { flag: 'wx' })
+  }
+}
+
+/** A write that fails halfway must not lose the revocations of earlier plans. */
+async function overwrite(path: string, text: string): Promise<void> {
+  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`
+  await writeFile(temporary, text, { flag: 'wx', mode: (await stat(path)).mode })
+  await rename(temporary, path)
 }

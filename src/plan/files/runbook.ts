@@ -4,6 +4,7 @@ import { listed } from '../../core/listed.ts'
 import { shellWord } from '../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
 import type { Plan } from '../plan.ts'
+import { hasTopicWildcard } from '../scan/cluster-scan.ts'
 import { adminFileOf, plansAgain, SIDES, sidesToGrant, type UninstallScript, uninstallCommand } from './grant-script.ts'
 import {
   BROKER_FILE,
@@ -157,8 +158,11 @@ function linkStep({ plan, lockstep, file }: Writing): Step {
 function cutoverStep({ plan, lockstep }: Writing): Step {
   const { blocksWrites, sourceAllowsEveryone, source, request } = plan
   const cutover = `cutover --link ${request.link}`
+  // If the wildcard is gone by then, the cutover asks for the value.
+  const needsValue = blocksWrites && sourceAllowsEveryone === undefined && !hasTopicWildcard(source)
+  const value = needsValue ? 'ALLOW_EVERYONE' : sourceAllowsEveryone
   const options = blocksWrites
-    ? ` --block-writes --source-allows-everyone ${sourceAllowsEveryone ?? 'ALLOW_EVERYONE'}`
+    ? ` --block-writes${value === undefined ? '' : ` --source-allows-everyone ${value}`}`
     : ''
   const parts = [
     [
@@ -166,8 +170,7 @@ function cutoverStep({ plan, lockstep }: Writing): Step {
         ? 'The cutover blocks writes at the source with an ACL. First stop the producers that use `acks=0` or that ACLs do not bind, such as super users.'
         : 'No ACL can block the producers at this source, so stop them first.',
       source.selected.some(topic => topic.isTransactional !== false) && 'Stop Flink jobs with a savepoint.',
-      blocksWrites &&
-        sourceAllowsEveryone === undefined &&
+      needsValue &&
         "Replace ALLOW_EVERYONE with the source's `allow.everyone.if.no.acl.found`, which its brokers hide.",
       'The command prints a readiness report, and on a terminal asks before it changes anything. If the link is not ready, it exits with 3, and you can repeat it.',
     ]

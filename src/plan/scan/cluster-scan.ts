@@ -2,8 +2,11 @@
 import type { Acl } from '../../client/acl-requests.ts'
 import { checked } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { sourceErrorOf } from '../../client/source-error-of.ts'
 import type { SourceBroker } from '../../core/cluster-metadata.ts'
 import { OPERATIONS_OMITTED } from '../../destination/client/cache/cluster-facts.ts'
+import { AclPattern } from '../../metadata/acl.ts'
+import { AclResource } from '../../metadata/authorizer.ts'
 import { ConfigSource } from '../../metadata/config-resolution.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { MetadataApi, type MetadataResponse } from '../../protocol/messages/03-metadata.ts'
@@ -28,6 +31,8 @@ export interface ClusterScan {
   /** Those that the principal may describe. */
   readonly topics: readonly DescribedTopic[]
   readonly acls: readonly Acl[] | 'no authorizer' | undefined
+  /** The cluster has denied DescribeAcls. Any other failure also leaves `acls` undefined. */
+  readonly deniesAcls: boolean
   /** The authorized operations on the cluster, as bits. */
   readonly operations: number | undefined
   /** The effective configs of one broker. */
@@ -59,7 +64,7 @@ export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
   const { clusterId, brokers } = await kafka.pool.metadata([])
   const [topics, acls, operations, brokerConfig, metadataVersion, users] = await Promise.all([
     describeTopics(kafka, null),
-    orUnknown(kafka.describeAcls().then(found => found ?? ('no authorizer' as const))),
+    readAcls(kafka),
     orUnknown(clusterOperations(kafka)),
     orUnknown(describeBroker(access, brokers[0]?.id ?? -1)),
     orUnknown(featureLevel(kafka, 'metadata.version')),
@@ -79,7 +84,7 @@ export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
     clusterId,
     brokers,
     topics,
-    acls,
+    ...acls,
     operations,
     brokerConfig,
     metadataVersion,
@@ -88,6 +93,21 @@ export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
     usesIam,
   }
 }
+
+export const knownAcls = ({ acls }: ClusterScan): readonly Acl[] => (Array.isArray(acls) ? acls : [])
+
+/** Every topic has an ACL then, so `allow.everyone.if.no.acl.found` has no effect on topics. */
+export const hasTopicWildcard = (scan: ClusterScan): boolean =>
+  knownAcls(scan).some(
+    ({ resourceType, resourceName, patternType }) =>
+      resourceType === AclResource.TOPIC && resourceName === '*' && patternType === AclPattern.LITERAL,
+  )
+
+const readAcls = (kafka: KafkaClient): Promise<Pick<ClusterScan, 'acls' | 'deniesAcls'>> =>
+  kafka.describeAcls().then(
+    found => ({ acls: found ?? 'no authorizer', deniesAcls: false }),
+    error => ({ acls: undefined, deniesAcls: sourceErrorOf(error).failure === 'authorization' }),
+  )
 
 /** `null` stands for all topics. A broker also reports the authorized operations of a topic that does not exist. */
 export async function describeTopics(kafka: KafkaClient, names: readonly string[] | null): Promise<DescribedTopic[]> {

@@ -3,7 +3,6 @@
  * a resource locks out its other clients. A grant therefore names only a pattern on which access was denied: every
  * resource of that pattern has an ACL already, or the cluster is closed.
  */
-import { randomBytes } from 'node:crypto'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import type { NamePattern } from '../../core/filter-edits.ts'
@@ -13,9 +12,10 @@ import { isNeverMirrored } from '../../link/config/topic-rules.ts'
 import { AclPattern } from '../../metadata/acl.ts'
 import { AclOperation, type AclOperationName, AclResource } from '../../metadata/authorizer.ts'
 import { isRefusal } from '../../metadata/missing-permission.ts'
+import { probeName, validProbeName } from '../../metadata/probe-names.ts'
 import { missingOnGroup, missingOnTransactionalId } from '../../node/client/check/missing-permissions.ts'
 import { DescribeGroupsApi } from '../../protocol/messages/15-describe-groups.ts'
-import { type ClusterScan, describeTopics } from './cluster-scan.ts'
+import { type ClusterScan, describeTopics, knownAcls } from './cluster-scan.ts'
 import type { SourceScan } from './source-scan.ts'
 
 export interface Grant extends NamePattern {
@@ -42,8 +42,8 @@ export async function sourceGrants(source: SourceScan, blocksWrites: boolean): P
   // Without access, a link cannot tell that the source lacks this topic, and warns of possible loops.
   const status = literal('__lockstep_status')
   const found = await Promise.all([
-    grantsOn('TOPIC', [...topics, status], topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
-    grantsOn('GROUP', patternsOf(source, 'GROUP', source.groupFilters), groupDenials(kafka)),
+    grantsOn(source, 'TOPIC', [...topics, status], topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
+    grantsOn(source, 'GROUP', patternsOf(source, 'GROUP', source.groupFilters), groupDenials(kafka)),
   ])
   return [...found.flat(), ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE'])]
 }
@@ -63,25 +63,30 @@ export async function destinationGrants(destination: ClusterScan, source: Source
     names =>
       mapAll(names, async name => (await find(kafka, name)).map(({ operation }) => operation))
   const found = await Promise.all([
-    grantsOn('TOPIC', topics, topicDenials(kafka, onTopics)),
-    grantsOn('GROUP', [...patternsOf(destination, 'GROUP', source.groupFilters), OWN], each(missingOnGroup)),
-    grantsOn('TRANSACTIONAL_ID', [OWN], each(missingOnTransactionalId)),
+    grantsOn(destination, 'TOPIC', topics, topicDenials(kafka, onTopics)),
+    grantsOn(
+      destination,
+      'GROUP',
+      [...patternsOf(destination, 'GROUP', source.groupFilters), OWN],
+      each(missingOnGroup),
+    ),
+    grantsOn(destination, 'TRANSACTIONAL_ID', [OWN], each(missingOnTransactionalId)),
   ])
   return [...found.flat(), ...clusterGrants(destination, ['ALTER'])]
 }
 
-/** True if the cluster denies an operation on a topic that no ACL can name, except for a wildcard. */
-export async function deniesAnyTopic({ access }: ClusterScan): Promise<boolean> {
-  const [denied = []] = await topicDenials(access.cluster.kafka, MIRROR_TOPIC)([probeOf(ALL)])
+/** True if the cluster denies an operation on a topic that no ACL names, except for a wildcard. */
+export async function deniesAnyTopic(scan: ClusterScan): Promise<boolean> {
+  const [denied = []] = await deniedOn(scan, [ALL], topicDenials(scan.access.cluster.kafka, MIRROR_TOPIC))
   return denied.some(operation => operation !== 'CREATE')
 }
 
 /** The selected patterns, and those of the cluster's ACLs, which can hide a selected resource from the principal. */
-function patternsOf({ acls }: ClusterScan, resource: 'TOPIC' | 'GROUP', filters: readonly NameFilter[]): NamePattern[] {
+function patternsOf(scan: ClusterScan, resource: 'TOPIC' | 'GROUP', filters: readonly NameFilter[]): NamePattern[] {
   const included = filters.flatMap(({ name, patternType, filterType }): NamePattern[] =>
     filterType === 'INCLUDE' && patternType !== 'REGEX' ? [{ name, patternType }] : [],
   )
-  const ofAcls = (Array.isArray(acls) ? acls : [])
+  const ofAcls = knownAcls(scan)
     .filter(acl => acl.resourceType === AclResource[resource] && acl.resourceName !== '*')
     .filter(
       ({ resourceName: name }) => isSelected(filters, name) && !isNeverMirrored(name) && !name.startsWith(OWN.name),
@@ -95,16 +100,38 @@ function patternsOf({ acls }: ClusterScan, resource: 'TOPIC' | 'GROUP', filters:
   return [...included, ...ofAcls]
 }
 
-/** A name of the pattern that no narrower ACL matches. */
-const probeOf = (pattern: NamePattern): string =>
-  isWide(pattern) ? `${pattern.name === '*' ? '' : pattern.name}${randomBytes(6).toString('hex')}` : pattern.name
+/**
+ * The operations that are denied on the whole of each pattern. A denial on just any name of a prefix could come from an
+ * ACL with a longer prefix, and the other names could be open.
+ */
+async function deniedOn(
+  scan: ClusterScan,
+  patterns: readonly NamePattern[],
+  denials: Denials,
+): Promise<AclOperationName[][]> {
+  const acls = knownAcls(scan)
+  const probes = patterns.map(pattern => {
+    const prefix = pattern.name === '*' ? '' : pattern.name
+    return isWide(pattern) ? [probeName(prefix, acls), validProbeName(prefix, acls)] : [pattern.name]
+  })
+  const names = [...new Set(probes.flat())]
+  const denied = new Map((await denials(names)).map((operations, index) => [names[index], operations]))
+  return probes.map(([first, ...others]) =>
+    (denied.get(first) ?? []).filter(operation => others.every(name => denied.get(name)?.includes(operation))),
+  )
+}
 
-async function grantsOn(resource: Grant['resource'], all: readonly NamePattern[], denials: Denials): Promise<Grant[]> {
+async function grantsOn(
+  scan: ClusterScan,
+  resource: Grant['resource'],
+  all: readonly NamePattern[],
+  denials: Denials,
+): Promise<Grant[]> {
   const distinct = [...new Map(all.map(pattern => [`${pattern.patternType} ${pattern.name}`, pattern])).values()]
   const width = (pattern: NamePattern): number =>
     pattern.name === '*' ? 0 : isWide(pattern) ? pattern.name.length : Infinity
   const patterns = distinct.sort((a, b) => Math.sign(width(a) - width(b)) || 0)
-  const denied = await denials(patterns.map(probeOf))
+  const denied = await deniedOn(scan, patterns, denials)
   const grants: Grant[] = []
   const wide: Grant[] = []
   for (const [index, pattern] of patterns.entries()) {
@@ -136,9 +163,7 @@ const groupDenials =
   }
 
 /** Before Kafka 2.8, only the refusal of DescribeAcls shows that the cluster is closed to the principal. */
-function clusterGrants({ operations: bits, acls }: ClusterScan, needed: readonly AclOperationName[]): Grant[] {
-  const operations = needed.filter(name =>
-    bits === undefined ? acls === undefined : (bits & (1 << AclOperation[name])) === 0,
-  )
+function clusterGrants({ operations: bits, deniesAcls }: ClusterScan, needed: readonly AclOperationName[]): Grant[] {
+  const operations = needed.filter(name => (bits === undefined ? deniesAcls : (bits & (1 << AclOperation[name])) === 0))
   return operations.length === 0 ? [] : [{ resource: 'CLUSTER', ...literal('kafka-cluster'), operations }]
 }

@@ -188,6 +188,30 @@ test('the report has what is there, and calls unknown what the principal cannot 
   match(await run(`${planCommand('--mode standalone')} --directory all || echo "exit $?"`), /earlier plan.*exit 2/s)
 })
 
+// Each prefix closes its own names only. A grant on `*` would be the first ACL of all other topics and groups.
+test('prefixed ACLs at an open source lead to no wider grant, and --force spares a foreign file', {
+  skip,
+}, async () => {
+  const starts = [...'0123456789abcdefQ']
+  const acls = starts.flatMap(start =>
+    ['TOPIC', 'GROUP'].flatMap(type => allow('alice', [type, start, 'PREFIXED'], 'READ')),
+  )
+  await there.call('admin-security', { op: 'create-acls', acls })
+  try {
+    await eventually(async () => match(JSON.stringify(await stateOf(there)), /GROUP, name=Q,/))
+    await run(`${planCommand('--mode standalone')} --directory all --force`)
+    const grants = await readFile(join(folder, 'all/grants.sh'), 'utf8')
+    match(grants, /--topic a .*--resource-pattern-type prefixed/)
+    doesNotMatch(grants, /\*/)
+    await writeFile(join(folder, 'all/grants.sh'), 'echo mine\n')
+    const refused = await run(`${planCommand('--mode standalone')} --directory all --force || echo "exit $?"`)
+    match(refused, /did not write.*grants\.sh.*exit 2/s)
+    strictEqual(await readFile(join(folder, 'all/grants.sh'), 'utf8'), 'echo mine\n')
+  } finally {
+    await there.call('admin-security', { op: 'delete-acls', filters: acls })
+  }
+})
+
 test('20 topics migrate in client mode with 8 commands, and no other client is locked out', { skip }, async () => {
   const options = `--topics 'shop.*' --source-allows-everyone true --directory migration ${await nodeOption()}`
   const report = await run(planCommand(`${toDestination('new.properties')} ${options}`))

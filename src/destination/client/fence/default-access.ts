@@ -10,6 +10,7 @@ import { type AclBinding, coversName } from '../../../link/ports/index.ts'
 import { AclPattern, aclKey } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
 import { isRefusal } from '../../../metadata/missing-permission.ts'
+import { probeName } from '../../../metadata/probe-names.ts'
 import type { BrokerConnection } from '../../../network/broker-connection.ts'
 import { MetadataApi } from '../../../protocol/messages/03-metadata.ts'
 import { FindCoordinatorApi } from '../../../protocol/messages/10-find-coordinator.ts'
@@ -49,7 +50,9 @@ const DENIED: AccessFinding = { kind: 'denied' }
 
 export const STATE_THE_DEFAULT = "Copy the brokers' allow.everyone.if.no.acl.found to the nodes' file"
 
-export const isProbe = ({ resourceName }: AclBinding): boolean => resourceName.startsWith(PROBE_PREFIX)
+/** A probe's name has one more character in front if a prefixed ACL would cover it. */
+export const isProbe = ({ resourceName, patternType }: AclBinding): boolean =>
+  patternType === AclPattern.LITERAL && resourceName.replace(/^\p{Co}/u, '').startsWith(PROBE_PREFIX)
 
 /** Calls must not overlap other changes of ACLs. */
 export class DefaultAccess {
@@ -99,14 +102,21 @@ export class DefaultAccess {
     if (usesIam) return { kind: 'unknown', reason: `ACLs do not bind the nodes' IAM identity. ${STATE_THE_DEFAULT}` }
     // A node may have crashed during its probe.
     await acls.delete(acls.all().filter(isProbe))
-    const resourceName = PROBE_PREFIX + randomUuid()
     const all = acls.all()
-    const resourceType = PROBED_TYPES.find(
-      type => !all.some(acl => acl.resourceType === type && coversName(acl, resourceName)),
-    )
-    if (resourceType === undefined) return this.#underWildcards()
-    const resource = { resourceType, resourceName, patternType: AclPattern.LITERAL }
-    const isAllowed = await sendToAny(client, (to, signal) => mayDescribe(to, resource, signal))
+    const plainName = PROBE_PREFIX + randomUuid()
+    const resource = [plainName, probeName('', all, plainName)]
+      .flatMap(resourceName =>
+        PROBED_TYPES.map(resourceType => ({ resourceType, resourceName, patternType: AclPattern.LITERAL })),
+      )
+      .find(candidate => !isCovered(candidate, all))
+    if (resource === undefined) return this.#underWildcards()
+    const isAllowed = await sendToAny(client, async (to, signal) => {
+      if (await mayDescribe(to, resource, signal)) return true
+      // An ACL that is newer than the cache would make an open cluster look closed.
+      if (acls.access === 'readable' && isCovered(resource, (await describeAcls(to, { signal })) ?? []))
+        throw new Error('a broker shows an ACL that the nodes have not read yet')
+      return false
+    })
     return isAllowed ? await this.#tryFirstAcls(resource) : DENIED
   }
 
@@ -148,6 +158,9 @@ export class DefaultAccess {
     }
   }
 }
+
+const isCovered = ({ resourceType, resourceName }: ResourcePattern, acls: readonly AclBinding[]): boolean =>
+  acls.some(acl => acl.resourceType === resourceType && coversName(acl, resourceName))
 
 /** A broker that lags, or another process that cleans up, would make the nodes look like super users. */
 async function requireShown(to: BrokerConnection, entries: readonly AclBinding[], signal: AbortSignal): Promise<void> {

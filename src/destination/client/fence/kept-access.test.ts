@@ -163,6 +163,27 @@ test('a cluster that denies access without an ACL gets no probe and no grant', a
   deepEqual([bench.sent.includes(CreateAclsApi.key), destination.fenceWarning?.('orders')], [false, undefined])
 })
 
+test('prefixed ACLs that cover the name of the probe do not make an open cluster look closed', async t => {
+  const bench = await ClientBench.start(t, { allowIfNoAcl: true, isBound: true })
+  const prefixes = (['TOPIC', 'GROUP', 'TRANSACTIONAL_ID'] as const).map(type => on(type, 'lock', AclPattern.PREFIXED))
+  const existing = [
+    ...prefixes.map(pattern => allow(pattern, 'User:locksmith', ALL_OPERATIONS)),
+    allow(on('CLUSTER', 'kafka-cluster'), 'User:link', ALL_OPERATIONS),
+  ]
+  await bench.node.controller.acls.createAcls(existing)
+  const destination = await bench.open({ allowsIfNoAcl: undefined })
+  const topicId = await createMirror(destination, 'orders')
+  const may = (operation: 'READ' | 'WRITE'): boolean =>
+    bench.authorizer.allows(
+      bench.node.controller.image,
+      { principal: 'User:app', host: '127.0.0.1' },
+      { operation, resource: 'TOPIC', name: 'orders' },
+    )
+  deepEqual([may('READ'), may('WRITE')], [true, false])
+  await release(destination, topicId)
+  deepEqual(new Set(bench.acls()), new Set(existing))
+})
+
 test('an authorizer that cannot create ACLs needs the choice of mirrors without a fence', async t => {
   const bench = await ClientBench.start(t)
   await bench.node.controller.acls.createAcls([allow(topicPattern('*'), 'User:app', WRITE)])

@@ -15,6 +15,7 @@ import {
   stateTransactionalId,
 } from '../../../destination/client/members/names.ts'
 import { missingPermission } from '../../../metadata/missing-permission.ts'
+import { probeName } from '../../../metadata/probe-names.ts'
 import { proposalSignatures } from '../../calls/node-signatures.ts'
 import { openSecretKeyBox } from '../../secret-key-box.ts'
 import type { NodeSettings } from '../../settings.ts'
@@ -35,7 +36,7 @@ import { tryMirroring } from './try-mirroring.ts'
 const OWN_TOPIC = ['CREATE', 'READ', 'WRITE', 'DESCRIBE_CONFIGS'] as const
 const MIRROR_TOPIC = ['CREATE', 'READ', 'WRITE', 'ALTER_CONFIGS', 'DELETE', 'ALTER'] as const
 /** Stands for the topics and groups that a link will name. */
-const ANY_NAME = 'any-name-for-lockstep-check'
+const ANY_NAME = probeName('')
 
 /** Never rejects: a failure is a finding. */
 export async function checkDestination(settings: NodeSettings, mode: ClientModeSettings): Promise<Finding[]> {

@@ -18,6 +18,7 @@ import type { MemberNames } from '../../../destination/client/members/names.ts'
 import { memberTopics, openMembers } from '../../../destination/client/members/open-members.ts'
 import { soleMembers } from '../../../destination/client/members/sole-members.ts'
 import { missingPermission } from '../../../metadata/missing-permission.ts'
+import { probeName } from '../../../metadata/probe-names.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { NodeSignatures } from '../../calls/node-signatures.ts'
 import type { ClientModeSettings } from '../client-mode-settings.ts'
@@ -48,10 +49,12 @@ export async function tryMirroring(
   const stem = `__lockstep_check_${randomBytes(6).toString('hex')}`
   const missing = await missingOnTopic(client, stem, SCRATCH_TOPIC)
   // The name is random, so only a prefixed ACL helps.
-  if (missing.length > 0)
+  if (missing.length > 0) {
+    const prefix = await prefixToGrant(name => missingOnTopic(client, name, SCRATCH_TOPIC))
     return void report.push(
-      finding('FAILED', 'trial', `the scratch topic cannot be used: ${permissionText(missing, '__lockstep')}`),
+      finding('FAILED', 'trial', `the scratch topic cannot be used: ${permissionText(missing, prefix)}`),
     )
+  }
   const names = { groupId: stem, transactionalId: stem, stateTopic: `${stem}_state`, inboxTopic: `${stem}_inbox` }
   const trial = { environment: { ...base, names }, mode, report, stem }
   try {
@@ -87,18 +90,20 @@ function refusedConfigsTo(report: Finding[]): Logger {
   return { ...silentLogger, warn }
 }
 
+/** A first ACL on the nodes' whole prefix could lock out running nodes. Only checks use the longer one. */
+const prefixToGrant = async (missingOn: (name: string) => Promise<readonly unknown[]>): Promise<string> =>
+  (await missingOn(probeName('__lockstep'))).length > 0 ? '__lockstep' : '__lockstep_check_'
+
 async function tryMembers({ environment, mode, report, stem }: Trial): Promise<void> {
   const { client } = environment
-  const missing = await Promise.all([missingOnGroup(client, stem), missingOnTransactionalId(client, stem)])
-  const [lacking] = missing.filter(permissions => permissions.length > 0)
-  if (lacking)
+  for (const missingOn of [missingOnGroup, missingOnTransactionalId]) {
+    const lacking = await missingOn(client, stem)
+    if (lacking.length === 0) continue
+    const text = permissionText(lacking, await prefixToGrant(name => missingOn(client, name)))
     return void report.push(
-      finding(
-        'WARNING',
-        'trial',
-        `the group of the nodes and the link state were not tried: ${permissionText(lacking, '__lockstep')}`,
-      ),
+      finding('WARNING', 'trial', `the group of the nodes and the link state were not tried: ${text}`),
     )
+  }
   const { sessionTimeoutMs } = mode
   const signatures = new NodeSignatures([randomBytes(32)])
   await step('a node could not start', async () => {
@@ -214,7 +219,7 @@ async function tryGaps(trial: Trial, mirror: ScratchMirror, mayWriteMarkers: boo
   const denied =
     gaps === 'markers'
       ? !mayWriteMarkers && missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })
-      : permissionText(await missingOnTransactionalId(environment.client, `${prefix}check`), prefix)
+      : permissionText(await missingOnTransactionalId(environment.client, probeName(prefix)), prefix)
   const cause = denied || failure
   const other: Filling = gaps === 'markers' ? 'transactions' : 'markers'
   const ofOther = await failureOf(

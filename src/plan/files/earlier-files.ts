@@ -1,0 +1,59 @@
+/**
+ * Finds the files of an earlier plan, which are the only ones that a plan may replace or delete. A name proves nothing,
+ * so each kind of file is recognized by lines that every release writes into it. The operator may have edited the rest.
+ */
+import { lstat, readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { messageOf } from '../../core/errors.ts'
+import { readUserText } from '../../core/user-file.ts'
+
+/** The operator must change the directory, or choose another one. */
+export class PlanDirectoryError extends Error {}
+
+export interface EarlierFiles {
+  /** The texts of the files that a plan has written, by name. */
+  readonly ofPlan: ReadonlyMap<string, string>
+  /** Other entries that have the name of a plan's file. */
+  readonly foreign: readonly string[]
+}
+
+const NODE_FILE = /^node(-\d+)?\.properties$/
+
+const NODE_MARKS = [/^rest\.users\s*=/m, /^lockstep\.secret\.key\.file\s*=.*secret\.key$/m]
+
+const MARKS: ReadonlyMap<string, readonly RegExp[]> = new Map([
+  ['RUNBOOK.md', [/^# (Migration|Disaster recovery) from /m, /in the directory in which you ran `lockstep plan`\./]],
+  ['links.yaml', [/^# For lockstep apply \(docs\/automation\.md\)\.$/m]],
+  ['values.yaml', [/^# Values for deploy\/helm\/lockstep\. Set image\.repository, and create these Secrets first/m]],
+  ['context.json', [/"user":\s*"([\w.-]+)",\s*"password":\s*"\$\{file:[^"]*users:\1\}"/]],
+  ['grants.sh', [/^# A grant does not override a DENY\. uninstall\.sh revokes these grants\.$/m]],
+  ['uninstall.sh', [/^# The grants that this plan and earlier ones have proposed\.$/m]],
+])
+
+const marksOf = (name: string): readonly RegExp[] | undefined => (NODE_FILE.test(name) ? NODE_MARKS : MARKS.get(name))
+
+/** Rejects with PlanDirectoryError if the directory or one of these files cannot be read. */
+export async function earlierFiles(directory: string): Promise<EarlierFiles> {
+  const entries = await readdir(directory).catch(error =>
+    error.code === 'ENOENT' ? [] : Promise.reject(new PlanDirectoryError(messageOf(error))),
+  )
+  const names = entries.filter(name => marksOf(name)).sort()
+  const ofPlan = new Map<string, string>()
+  for (const name of names) {
+    const text = await textOf(join(directory, name))
+    if (text !== undefined && marksOf(name)?.every(mark => mark.test(text))) ofPlan.set(name, text)
+  }
+  // An operator copies a node's file for a further node. The runbook names only those that the plan wrote.
+  const runbook = ofPlan.get('RUNBOOK.md') ?? ''
+  for (const name of names) if (NODE_FILE.test(name) && !runbook.includes(`/${name}`)) ofPlan.delete(name)
+  return { ofPlan, foreign: names.filter(name => !ofPlan.has(name)) }
+}
+
+/** Undefined for a link or a directory, which no plan writes. */
+async function textOf(path: string): Promise<string | undefined> {
+  try {
+    return (await lstat(path)).isFile() ? (await readUserText(path)).replace(/[ \t]+$/gm, '') : undefined
+  } catch (cause) {
+    throw new PlanDirectoryError(`${messageOf(cause)}. Make it readable, or choose another directory`, { cause })
+  }
+}
