@@ -318,6 +318,12 @@ export class FakeSource implements SourceClusterFactory {
     const { spec, isolation } = query
     const found = this.topics.get(topic)?.partitions[partition]
     if (spec === 'latest' && isolation === 'read_committed' && found?.openSince !== undefined) return found.openSince
+    if (typeof spec === 'object' && found) {
+      const first = found.batches
+        .map(batch => readBatchHeader(batch, 0))
+        .find(is => is.maxTimestamp >= spec.timestampMs)
+      if (first) return Math.max(found.logStartOffset, first.baseOffset)
+    }
     return (spec === 'earliest' ? found?.logStartOffset : found?.highWatermark) ?? -1
   }
 

@@ -230,3 +230,31 @@ test('the end of a link ends its verifications at once', async () => {
   for (let index = 0; index < 8; index++) fixture.engine.verifications.begin('west', requested(['gone']))
   await fixture.engine.stop()
 })
+
+// Release 0.4.0 deleted unexpired records of a mirror on a tail, and reported the rest as equal.
+test("records that the mirror's own retention would keep, and that it lacks, make the result incomplete", async () => {
+  for (const [retentionMs, retentionBytes, outcome] of [
+    ['-1', '-1', 'INCOMPLETE'],
+    ['-1', '100000', 'INCOMPLETE'],
+    ['-1', '100', 'EQUAL'],
+    ['1', '100000', 'EQUAL'],
+  ] as const) {
+    const fixture = new EngineFixture()
+    await fixture.start()
+    await fixture.clock.advance(5000)
+    const ownRetention = linkRequest('west', { 'topic.config.sync.include': 'delete.retention.ms' })
+    await fixture.engine.createLink(ownRetention, { validateOnly: false, validateLink: true })
+    fixture.source.addTopic('orders', 1).partitions[0]?.append(batchAt(0, 3), batchAt(3, 2), batchAt(5, 4))
+    const configs = new Map(Object.entries({ 'retention.ms': retentionMs, 'retention.bytes': retentionBytes }))
+    await fixture.engine.createMirror('west', { ...mirrorRequest('orders'), configs })
+    await fixture.mirrorAll()
+    const log = partitionOf(fixture, 'orders')
+    Object.assign(log, { logStartOffset: 5, batches: log.batches.slice(2) })
+    const view = await verify(fixture, requested(['orders']))
+    equal(view.outcome, outcome, `retention.ms=${retentionMs}, retention.bytes=${retentionBytes}`)
+    const [, missing] = view.topics[0]?.partitions[0]?.notCompared ?? []
+    if (outcome !== 'EQUAL')
+      match(JSON.stringify(missing), /"from":0,"to":5.* within its retention\.ms.* still has them/)
+    await fixture.engine.stop()
+  }
+})

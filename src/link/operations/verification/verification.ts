@@ -176,7 +176,7 @@ export class Verification {
         return present?.topicId === record.topicId ? present : undefined
       },
       isCompacted,
-      ownRetention: this.#ownRetention(record),
+      ownRetention: () => this.#ownRetention(record),
       pace: this.#pace,
       signal,
     }
@@ -203,14 +203,16 @@ export class Verification {
     }
   }
 
-  #ownRetention({ linkId, topicId, state }: MirrorRecord): VerifiedMirror['ownRetention'] {
+  #ownRetention({ linkId, topicId, state }: MirrorRecord): ReturnType<VerifiedMirror['ownRetention']> {
     const { destination, runtime, topicConfigs, clock } = this.#options.context
     const configs = runtime(linkId)?.configs
-    if (destination.appender.comparison !== 'record' || !configs || logStartFollowsSource(configs)) return undefined
+    if (!configs || logStartFollowsSource(configs)) return undefined
     const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
     // The brokers apply `retention.bytes` once the mirror has stopped.
     if (state === 'STOPPED' && retentionBytes >= 0) return undefined
-    return { oldestKeptMs: retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs)) }
+    const oldestKeptMs = retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs))
+    // Nodes that write through the client port apply only `retention.ms`.
+    return { oldestKeptMs, retentionBytes: destination.appender.comparison === 'record' ? -1 : retentionBytes }
   }
 
   #source(waiting: (reason: string | undefined) => void): RetryingSource {

@@ -17,8 +17,8 @@ export interface VerifiedMirror {
   readonly record: () => MirrorRecord | undefined
   /** The topic has, or may have had, `compact` in its `cleanup.policy`. */
   readonly isCompacted: boolean
-  /** The mirror's own `retention.ms`, if the nodes apply it through the client port. */
-  readonly ownRetention: { readonly oldestKeptMs: number } | undefined
+  /** Undefined if the mirror's log start offset follows the source's. */
+  readonly ownRetention: () => { readonly oldestKeptMs: number; readonly retentionBytes: number } | undefined
   readonly pace: ReadPace
   readonly signal: AbortSignal
 }
@@ -40,6 +40,8 @@ export interface PartitionVerdict {
 /** The size of one read from the mirror. */
 const chunkBytes = 512 * 1024
 const attemptsMax = 3
+/** Retention by size also counts the records above the high watermark, which are not compared. */
+const replicatedShare = 0.9
 
 /** The offset range of each log. `to` is exclusive. */
 interface Bounds {
@@ -92,7 +94,6 @@ class PartitionVerification {
     const range = this.#rangeOf(bounds)
     const progress = newProgress(range.from)
     const isCovered = this.#reportUncovered(bounds, range, progress)
-    const lacksRecords = await this.#reportDeletedEarly(bounds, progress)
     begun(range, progress)
     // Kafka brokers lead a promoted topic, and they do not report how far they have compacted it.
     const compactedTo = log.state().cleanedOffset ?? (await log.compactedTo())
@@ -109,7 +110,9 @@ class PartitionVerification {
     }
     const before = progress.uncompared.length
     const difference = (await comparePartition(ends, range, progress)) ?? (await this.#unendedTransaction(log))
-    return { range, difference, isIncomplete: !isCovered || lacksRecords || progress.uncompared.length > before }
+    const isWhole = !difference && progress.uncompared.length === before && this.#requested.to === undefined
+    await this.#reportDeletedEarly(bounds, progress, isWhole ? progress.bytes : undefined)
+    return { range, difference, isIncomplete: !isCovered || progress.uncompared.length > before }
   }
 
   /** Equal batches do not help a read_committed consumer that waits for a marker which will never be fetched. */
@@ -188,24 +191,35 @@ class PartitionVerification {
     return !missesFrom && !missesTo && !hasNothing && mirror.to <= source.to
   }
 
-  /** Release 0.3.0 deleted all records of such a mirror if a search by time found none. */
-  async #reportDeletedEarly({ source, mirror }: Bounds, { uncompared }: ComparisonProgress): Promise<boolean> {
-    const { ownRetention } = this.#mirror
+  /**
+   * Reports deleted records that the mirror's own retention would keep. Releases 0.3.0 and 0.4.0 deleted such records
+   * if a search by time found none. `keptBytes` is the mirror's size, if all of it was compared.
+   */
+  async #reportDeletedEarly(
+    { source, mirror }: Bounds,
+    { uncompared }: ComparisonProgress,
+    keptBytes: number | undefined,
+  ): Promise<void> {
+    const { isCompacted } = this.#mirror
+    const ownRetention = this.#mirror.ownRetention()
     const { partition, from = 0 } = this.#requested
     const { sourceTopic, startOffsets } = this.#record()
     const first = Math.max(source.from, startOffsets[partition] ?? 0, from)
-    if (!ownRetention || first >= mirror.from) return false
+    if (!ownRetention || first >= mirror.from) return
+    const { retentionBytes } = ownRetention
+    // Compaction can shrink a log after its size has justified a deletion.
+    if (retentionBytes >= 0 && (isCompacted || (keptBytes ?? Infinity) >= replicatedShare * retentionBytes)) return
     const spec = { timestampMs: BigInt(ownRetention.oldestKeptMs) }
     const found = await this.#mirror.source.query((cluster, signal) =>
       cluster.listOffsets(sourceTopic, [partition], { spec, isolation: 'read_uncommitted', signal }),
     )
     const missing = { from: Math.max(first, found.get(partition) ?? source.to), to: Math.min(mirror.from, source.to) }
-    if (missing.from >= missing.to) return false
+    if (missing.from >= missing.to) return
     const reason =
-      'the mirror has deleted records that are within its retention.ms. The source still has them: ' +
+      `the mirror has deleted records that are within its retention.ms${retentionBytes < 0 ? '' : ' and retention.bytes'}. ` +
+      'The source still has them: ' +
       'delete the mirror and create it again, or copy them from the source if the topic was promoted'
     uncompared.push({ ...missing, reason })
-    return true
   }
 
   #sourceEnd(): ReadableEnd {
