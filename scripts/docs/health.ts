@@ -74,7 +74,11 @@ const INCIDENTS: Readonly<Record<IncidentKind, readonly [event: string, remedy: 
   group_beyond_end: ["A group's offset is beyond a restored topic's end.", "Reset the group's offsets."],
   lost_replicas: [
     'All Kafka brokers have lost records that the node has dropped.',
-    'Delete the mirror, and create it again. After a failover, the topic would start behind the lost records.',
+    'The mirror fetches them from the source again. If a failover came first, the topic lacks them.',
+  ],
+  retention_refused: [
+    "The mirror's own retention was about to delete records that neither their age nor their size justifies.",
+    'Nothing was deleted, and the mirror keeps growing. Report the incident as a bug.',
   ],
 }
 

@@ -15,11 +15,12 @@ import {
   EARLIEST_LOCAL,
   type Fetched,
   LATEST,
+  type LogBound,
   type TopicPartition,
 } from './partition-requests.ts'
 import { sharedDelay } from './shared-requests.ts'
 import { sourceErrorOf } from './source-error-of.ts'
-import { type SearchedLog, searchByTime } from './time-search.ts'
+import { expiredBelow, type SearchedLog, searchByTime } from './time-search.ts'
 import { partitionOf } from './topic-directory.ts'
 
 export interface SourcePartitionsOptions {
@@ -104,7 +105,14 @@ export class SourcePartitions {
     return new Map(await Promise.all(partitions.map(async index => [index, await offsetOf(index)] as const)))
   }
 
-  #searchedLog(leader: number, of: TopicPartition, { isolation, signal }: OffsetQuery): SearchedLog {
+  /** The offset below which every record is older than `cutoff`. */
+  expiredBelow(topic: string, partition: number, cutoff: bigint): Promise<number> {
+    return this.#atLeader({ topic, partition, signal: undefined }, (leader, of) =>
+      expiredBelow(this.#searchedLog(leader, of, { isolation: 'read_uncommitted' }), cutoff),
+    )
+  }
+
+  #searchedLog(leader: number, of: TopicPartition, { isolation, signal }: Omit<OffsetQuery, 'spec'>): SearchedLog {
     const { client, requestTimeoutMs: timeoutMs, remote } = this.#options
     const { topic, partition } = of
     const isolationLevel = isolation === 'read_committed' ? 1 : 0
@@ -211,7 +219,7 @@ export class SourcePartitions {
   async #offsetAt(
     topic: string,
     partition: number,
-    { timestamp, isolation, signal }: Pick<BatchRange, 'isolation' | 'signal'> & { timestamp: bigint },
+    { timestamp, isolation, signal }: Pick<BatchRange, 'isolation' | 'signal'> & { timestamp: LogBound },
   ): Promise<number> {
     const isolationLevel = isolation === 'read_committed' ? 1 : 0
     const offset = await this.#atLeader({ topic, partition, signal }, (leader, of) =>

@@ -42,10 +42,10 @@ function entriesOf<Entry extends { readonly partitionIndex: number; readonly err
   return item => checked(`${api} for ${keyOf(item)}`, entries.get(keyOf(item)))
 }
 
-export const LATEST = -1n
-export const EARLIEST = -2n
+export const LATEST = -1n as const
+export const EARLIEST = -2n as const
 export const MAX_TIMESTAMP = -3n
-export const EARLIEST_LOCAL = -4n
+export const EARLIEST_LOCAL = -4n as const
 /** The first ListOffsets version that knows MAX_TIMESTAMP (KIP-734). Earlier brokers take it for a time. */
 const MAX_TIMESTAMP_VERSION = 7
 /** The first ListOffsets version that knows EARLIEST_LOCAL (KIP-405). */
@@ -93,7 +93,10 @@ export const findRecords: SharedApi<OffsetLookup, FoundRecord> = {
   },
 }
 
-export const listOffsets: SharedApi<OffsetLookup, number> = {
+export type LogBound = typeof LATEST | typeof EARLIEST | typeof EARLIEST_LOCAL
+
+/** A search by time does not have a plain offset as its result, and goes through `time-search.ts`. */
+export const listOffsets: SharedApi<OffsetLookup & { readonly timestamp: LogBound }, number> = {
   ...findRecords,
   async send(connection, items) {
     const resultOf = await findRecords.send(connection, items)

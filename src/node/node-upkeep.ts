@@ -27,6 +27,7 @@ export function startUpkeep(of: UpkeepOptions, startup: Startup): LogCleaning {
       (topicId, topic) => engine.writeStatus(topicId, topic),
       topicId => engine.fences.trueConfigs(topicId),
     ),
+    onRefused: (...of) => engine.fences.onRetentionRefused(...of),
     intervalMs: numberOf(settings, 'log.retention.check.interval.ms'),
     clock,
     logger,

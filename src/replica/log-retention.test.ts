@@ -1,5 +1,5 @@
 /** Old segments go at the interval, unless the gate says that the log start is driven from elsewhere. */
-import { deepStrictEqual, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { silentLogger } from '../core/logger.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
@@ -28,7 +28,16 @@ async function given(settings: { retentionMs: number; retentionBytes: number; de
   }
   const replicas = { partitions: [partition], storageFailed: bench.storageFailed.bind(bench) }
   const { clock } = bench
-  const retention = new LogRetention({ replicas, gate, intervalMs: 5 * MINUTE_MS, clock, logger: silentLogger })
+  const incidents: string[] = []
+  const onRefused = async (_topicId: string, { reason }: { reason: string }) => void incidents.push(reason)
+  const retention = new LogRetention({
+    replicas,
+    gate,
+    onRefused,
+    intervalMs: 5 * MINUTE_MS,
+    clock,
+    logger: silentLogger,
+  })
   for (let i = 0; i < 4; i++) await append(bench, partition)
   const settle = async () => {
     await partition.writes.idle()
@@ -38,7 +47,7 @@ async function given(settings: { retentionMs: number; retentionBytes: number; de
     await clock.advance(ms)
     await settle()
   }
-  return { bench, partition, gate, retention, advance }
+  return { bench, partition, gate, retention, advance, incidents }
 }
 
 test('segments go once they are too old, and fetches hear of the new log start', async () => {
@@ -125,7 +134,7 @@ test('when the wall clock jumps forward, age counts again after an hour, or when
     const replicas = { partitions: [partition], storageFailed: bench.storageFailed.bind(bench) }
     const gate = { mayDelete: () => true, limitsOf: () => undefined }
     const options = { replicas, gate, intervalMs: 30 * MINUTE_MS, clock: jumping, logger: silentLogger }
-    const retention = new LogRetention(options)
+    const retention = new LogRetention({ ...options, onRefused: async () => {} })
     const check = async (ms: number) => {
       await clock.advance(ms)
       await partition.writes.idle()
@@ -138,6 +147,24 @@ test('when the wall clock jumps forward, age counts again after an hour, or when
     await check(30 * MINUTE_MS)
     await check(30 * MINUTE_MS)
     deepStrictEqual(judged, [true, false, back, true])
+    await retention.close()
+    await bench.close()
+  }
+})
+
+test('the second check refuses a deletion that neither time nor size justifies, with one incident', async () => {
+  const mistakes = [
+    { reason: 'retention_time', endOffset: 3, largestTimestampMs: 0, cutoffMs: 1 },
+    { reason: 'retention_size', endOffset: 3, keptBytes: 1000, retentionBytes: 600 },
+  ] as const
+  for (const mistake of mistakes) {
+    const limits = { retentionMs: 60 * MINUTE_MS, retentionBytes: 600 }
+    const { bench, partition, retention, advance, incidents } = await given(limits)
+    partition.log.retentionEvidence = async () => mistake
+    await advance(MINUTE_MS)
+    await advance(5 * MINUTE_MS)
+    deepStrictEqual([partition.log.logStartOffset, incidents.length], [0, 1])
+    match(incidents[0] ?? '', /delete offsets 0 to 2, .* neither retention\.ms=3600000 nor retention\.bytes=600/)
     await retention.close()
     await bench.close()
   }

@@ -1,9 +1,15 @@
 /** Periodically deletes old segments of led partitions, by `retention.ms` and `retention.bytes`. */
 
+import { isDeepStrictEqual } from 'node:util'
+import { checkRetention } from '../client/retention-check.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
+import { messageOf } from '../core/errors.ts'
 import type { RetentionEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
+import type { RetentionLimits } from '../core/retention-limits.ts'
+import type { Uuid } from '../core/uuid.ts'
+import { LogError } from '../log/log-error.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 import { deleteBelow } from './remove-records.ts'
@@ -16,14 +22,24 @@ export interface LogRetentionOptions {
     storageFailed(partition: Partition, error: unknown): void
   }
   readonly gate: RetentionGate
+  /** Records an incident of a mirror whose deletion the second check has refused. */
+  readonly onRefused: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
   /** `log.retention.check.interval.ms` */
   readonly intervalMs: number
   readonly clock: Clock
   readonly logger: Logger
 }
 
+interface Decision {
+  readonly evidence: RetentionEvidence
+  readonly limits: RetentionLimits
+  readonly nowMs: number | undefined
+  readonly isPartial: boolean
+}
+
 /** Kafka's delay before the first check. */
 const FIRST_DELAY_MS = 30_000
+const CHECKED_BYTES = 64 * 1024
 /** If the wall clock gains this much on the monotonic clock between checks, it was set or the machine was suspended. */
 const CLOCK_JUMP_MS = 3_600_000
 /**
@@ -36,6 +52,8 @@ export class LogRetention {
   readonly #options: LogRetentionOptions
   readonly #logger: Logger
   readonly #timer: Timer
+  /** The partitions whose last deletion was refused. One incident is enough for them. */
+  readonly #refused = new WeakSet<Partition>()
   #running: Promise<void> | undefined
   #closed = false
   #lastCheck: { readonly wallMs: number; readonly monotonicMs: number }
@@ -78,37 +96,70 @@ export class LogRetention {
     const nowMs = this.#trustedTime()
     for (const partition of [...this.#options.replicas.partitions]) {
       if (this.#closed) return
-      if (!this.#isBounded(partition)) continue
       try {
-        const limits = this.#options.gate.limitsOf(partition.topicId) ?? partition.settings
-        const ofTail = partition.log.tail.isPartial ? await retainedFrom(partition, limits, nowMs) : undefined
-        await partition.writes.run(() => this.#apply(partition, { nowMs, ofTail }))
+        await this.#retain(partition, nowMs)
       } catch (error) {
-        if (!partition.unavailable && isStorageFailure(error)) this.#options.replicas.storageFailed(partition, error)
+        if (partition.unavailable) continue
+        if (error instanceof LogError && isStorageFailure(error)) this.#options.replicas.storageFailed(partition, error)
+        else this.#logger.warn('retention was not applied', { partition: partition.name, error: messageOf(error) })
       }
     }
   }
 
-  #isBounded({ topicId, settings }: Partition): boolean {
-    const { retentionMs, retentionBytes } = this.#options.gate.limitsOf(topicId) ?? settings
-    return settings.deletes && (retentionMs >= 0 || retentionBytes >= 0)
+  /** Undefined if retention must delete nothing. */
+  #limitsOf({ topicId, topic, settings, unavailable }: Partition): RetentionLimits | undefined {
+    const { gate } = this.#options
+    const { retentionMs, retentionBytes } = gate.limitsOf(topicId) ?? settings
+    const isBounded = settings.deletes && (retentionMs >= 0 || retentionBytes >= 0)
+    return isBounded && !unavailable && gate.mayDelete(topicId, topic) ? { retentionMs, retentionBytes } : undefined
   }
 
-  /**
-   * Runs in the partition's write queue, so that the gate's result still holds when segments are deleted. A log whose
-   * segments are not all here needs `ofTail`.
-   */
-  async #apply(
-    partition: Partition,
-    { nowMs, ofTail }: { nowMs: number | undefined; ofTail: RetentionEvidence | undefined },
-  ): Promise<void> {
-    const { topicId, topic, log, highWatermark } = partition
-    if (partition.unavailable || !this.#options.gate.mayDelete(topicId, topic)) return
-    const rules = { nowMs, limits: this.#options.gate.limitsOf(topicId) }
-    const evidence = log.tail.isPartial ? ofTail : await log.retentionEvidence(highWatermark, rules)
-    if (!evidence) return
-    await deleteBelow(partition, Math.min(evidence.endOffset, highWatermark), evidence)
-    partition.logStartMoved()
+  /** The decision can wait for a Kafka broker, so it is made outside the write queue. */
+  async #retain(partition: Partition, nowMs: number | undefined): Promise<void> {
+    const { log, highWatermark, leaderEpoch, truncations } = partition
+    const limits = this.#limitsOf(partition)
+    if (!limits) return
+    const { isPartial } = log.tail
+    const evidence = isPartial
+      ? await retainedFrom(partition, limits, nowMs)
+      : await log.retentionEvidence(highWatermark, { nowMs, limits })
+    // After a drop, the local segments say nothing about the records before them.
+    if (!evidence || evidence.endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial) return
+    if (!(await this.#isConfirmed(partition, { evidence, limits, nowMs, isPartial }))) return
+    await partition.writes.run(async () => {
+      // The decision is void if the limits have changed, or if other records may have taken these offsets.
+      const isCurrent = partition.leaderEpoch === leaderEpoch && partition.truncations === truncations
+      if (!isCurrent || !isDeepStrictEqual(this.#limitsOf(partition), limits)) return
+      await deleteBelow(partition, Math.min(evidence.endOffset, partition.highWatermark), evidence)
+      partition.logStartMoved()
+    })
+  }
+
+  async #isConfirmed(partition: Partition, { evidence, limits, nowMs, isPartial }: Decision): Promise<boolean> {
+    const { topicId, index, name, log, whole, settings } = partition
+    const { endOffset } = evidence
+    // Compaction has shrunk the dropped ranges by an unknown amount.
+    const sizes = isPartial && settings.compacts ? [] : log.tail.sizes
+    const keptBytes = sizes.reduce((sum, range) => sum + (range.baseOffset >= endOffset ? range.sizeBytes : 0), 0)
+    const read = async (offset: number): Promise<Buffer> => {
+      const found = await whole.read({ offset, maxOffset: Infinity, maxBytes: CHECKED_BYTES, minOneBatch: true })
+      if (found.kind !== 'batches') throw new Error(`offset ${offset} is no longer in the log`)
+      return found.records
+    }
+    const deletion = { startOffset: log.logStartOffset, endOffset, limits, nowMs, keptBytes }
+    const verdict = await checkRetention({ read }, deletion).catch(error => {
+      this.#logger.warn('retention was not applied', { partition: name, error: messageOf(error) })
+    })
+    if (verdict?.kind !== 'refused') {
+      this.#refused.delete(partition)
+      // Only a local segment shows when its records were written.
+      return verdict?.kind === 'justified' || (verdict?.kind === 'undated' && !isPartial)
+    }
+    this.#logger.error(verdict.reason, { partition: name })
+    if (!this.#refused.has(partition))
+      await this.#options.onRefused(topicId, { partition: index, reason: verdict.reason })
+    this.#refused.add(partition)
+    return false
   }
 }
 

@@ -15,6 +15,8 @@ const STALLED_MS = 10_000
 export class Partition extends Replica {
   /** The pending verifications of transactional producers (KIP-890). */
   readonly verifications = new TransactionVerifications()
+  /** How often this leader has truncated or restarted the log. */
+  truncations = 0
   readonly #context: LeaderContext
   readonly #replicas: InSyncReplicas
   /** Since when the high watermark has stood still below the log end. */
@@ -204,6 +206,7 @@ export class Partition extends Replica {
 
   /** Must be called after the log is truncated or restarted. Nothing else lowers the high watermark. */
   truncated(): void {
+    this.truncations++
     this.clampHighWatermark()
     this.tails?.forgetReads(this)
     this.#replicas.truncated(this.log.logEndOffset)

@@ -1,13 +1,14 @@
 /** The retention that the nodes apply to a mirror which does not follow its source's log start offset. */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { expiredBelow } from '../../client/time-search.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import type { MirrorLog } from '../../link/ports/index.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { stateOf } from './append/leader-log.ts'
-import { applyOwnRetention } from './own-retention.ts'
+import { applyOwnRetention, type OwnRetentionOptions } from './own-retention.ts'
 
 const NOW_MS = 10_000
 const defaults = new Map([
@@ -19,7 +20,7 @@ const defaults = new Map([
 async function raisedTo(
   timestamps: readonly number[],
   configs: Record<string, string> | undefined,
-  { findsNothing = false } = {},
+  { findsNothing = false, mistakenEnd = -1, incidents = [] as string[] } = {},
 ): Promise<number[]> {
   const raised: number[] = []
   const log: Pick<MirrorLog, 'state' | 'readBatches' | 'raiseLogStart'> = {
@@ -34,7 +35,13 @@ async function raisedTo(
       return log.state()
     },
   }
-  await applyOwnRetention({
+  const list = async (time: bigint) => {
+    const offset = findsNothing ? -1 : timestamps.findIndex(timestamp => timestamp >= time)
+    return { offset, timestamp: BigInt(timestamps[offset] ?? -1), leaderEpoch: 0 }
+  }
+  const range = async () => ({ startOffset: 0, endOffset: timestamps.length + 3 })
+  const read = (offset: number) => log.readBatches({ offset, maxBytes: 1 })
+  const options: OwnRetentionOptions = {
     mirrors: () => [{ name: 'orders', topicId: ZERO_UUID, partitions: 2 }],
     intendedConfigs: () => configs && new Map(Object.entries(configs)),
     destination: {
@@ -43,16 +50,17 @@ async function raisedTo(
       appender: { open: async () => log as MirrorLog },
     },
     client: {
-      async listOffsets(_topic, partitions, { spec }) {
-        const found = timestamps.findIndex(timestamp => typeof spec === 'object' && timestamp >= spec.timestampMs)
-        return new Map(
-          partitions.map(partition => [partition, found < 0 || findsNothing ? timestamps.length + 3 : found]),
-        )
+      leaders: {
+        expiredBelow: async (_topic, _partition, cutoff) =>
+          mistakenEnd < 0 ? await expiredBelow({ list, range, read }, cutoff) : mistakenEnd,
       },
     },
+    onRefused: async (_topicId, { reason }) => void incidents.push(reason),
     clock: new ManualClock(NOW_MS),
     logger: silentLogger,
-  })
+  }
+  const refused = await applyOwnRetention(options, new Set())
+  if (refused.size > 0) await applyOwnRetention(options, refused)
   return raised
 }
 
@@ -70,6 +78,13 @@ test('a search without a result deletes only the records that were read and have
   deepEqual(await raisedTo([1000, 2000, 6000, 9000], {}, { findsNothing: true }), [2])
   deepEqual(await raisedTo([6000, 9000], {}, { findsNothing: true }), [])
   deepEqual(await raisedTo([1000, -1, 2000], {}, { findsNothing: true }), [1])
+})
+
+test('the second check refuses a mistaken deletion, with one incident', async () => {
+  const incidents: string[] = []
+  deepEqual(await raisedTo([1000, 6000, 9000], {}, { mistakenEnd: 2, incidents }), [])
+  equal(incidents.length, 1)
+  match(incidents[0] ?? '', /delete offsets 0 to 1, although they end with the timestamp 6000.* Nothing was deleted$/)
 })
 
 test('nothing is deleted with unlimited retention, compaction alone, unknown configs or no timestamps', async () => {

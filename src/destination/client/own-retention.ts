@@ -2,15 +2,15 @@
  * Applies the `retention.ms` of mirrors whose link does not sync retention. The fence turns the brokers' retention off,
  * and such a mirror does not follow the source's log start offset, so nothing else would delete its records.
  */
-import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { SourcePartitions } from '../../client/leader-requests.ts'
+import { checkRetention } from '../../client/retention-check.ts'
 import { mapBounded } from '../../core/bounded-work.ts'
 import { type Clock, repeat, type Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { retentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { Appender, DestinationAdapter, DestinationTopic, ReadableLog } from '../../link/ports/index.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import type { Appender, DestinationAdapter, DestinationTopic } from '../../link/ports/index.ts'
 
 export interface OwnRetentionOptions {
   /** The active mirrors that do not follow their source's log start offset. */
@@ -19,79 +19,82 @@ export interface OwnRetentionOptions {
   readonly destination: Pick<DestinationAdapter, 'leads' | 'defaultTopicConfig'> & {
     readonly appender: Pick<Appender, 'open'>
   }
-  readonly client: Pick<KafkaClient, 'listOffsets'>
+  readonly client: { readonly leaders: Pick<SourcePartitions, 'expiredBelow'> }
+  /** Records an incident of a mirror whose deletion the second check has refused. */
+  readonly onRefused: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
   readonly clock: Clock
   readonly logger: Logger
 }
 
 const CHECK_INTERVAL_MS = 30_000
 const PARALLEL_MAX = 32
-const READ_BYTES = 1 << 20
-const READS_MAX = 256
+const CHECKED_BYTES = 64 * 1024
 
-export const startOwnRetention = (options: OwnRetentionOptions): Timer =>
-  repeat(options.clock, CHECK_INTERVAL_MS, () => applyOwnRetention(options))
+interface DuePartition {
+  readonly topic: DestinationTopic
+  readonly partition: number
+  readonly retentionMs: number
+}
 
-/** Never rejects. */
-export async function applyOwnRetention(options: OwnRetentionOptions): Promise<void> {
-  const { mirrors, intendedConfigs, destination, clock, logger } = options
+export function startOwnRetention(options: OwnRetentionOptions): Timer {
+  let refused: ReadonlySet<string> = new Set()
+  return repeat(options.clock, CHECK_INTERVAL_MS, async () => {
+    refused = await applyOwnRetention(options, refused)
+  })
+}
+
+/** Never rejects. Resolves to the partitions whose deletion was refused, which need no incident in the next call. */
+export async function applyOwnRetention(
+  options: OwnRetentionOptions,
+  refusedBefore: ReadonlySet<string>,
+): Promise<Set<string>> {
+  const { mirrors, intendedConfigs, destination, onRefused, clock, logger } = options
   const due = mirrors().flatMap(topic => {
     const intended = intendedConfigs(topic.topicId)
     const configOf = (key: string) => intended && (intended.get(key) ?? destination.defaultTopicConfig(key))
     const { retentionMs } = retentionLimits(configOf)
-    const oldestKeptMs = Math.floor(clock.nowMs() - retentionMs)
-    if (retentionMs < 0 || oldestKeptMs <= 0 || !configOf('cleanup.policy')?.includes('delete')) return []
-    return Array.from({ length: topic.partitions }, (_, partition) => ({ topic, partition, oldestKeptMs }))
+    if (retentionMs < 0 || retentionMs >= clock.nowMs() || !configOf('cleanup.policy')?.includes('delete')) return []
+    return Array.from({ length: topic.partitions }, (_, partition) => ({ topic, partition, retentionMs }))
   })
-  await mapBounded(due, PARALLEL_MAX, async ({ topic, partition, oldestKeptMs }) => {
+  const refused = new Set<string>()
+  await mapBounded(due, PARALLEL_MAX, async ({ topic, partition, retentionMs }) => {
     if (!destination.leads(topic.topicId, partition)) return
-    await deleteExpired(options, { topic, partition, oldestKeptMs }).catch(error =>
-      logger.warn('retention was not applied', { topic: topic.name, partition, error: messageOf(error) }),
-    )
-  })
-}
-
-async function deleteExpired(
-  { destination, client }: OwnRetentionOptions,
-  { topic, partition, oldestKeptMs }: { topic: DestinationTopic; partition: number; oldestKeptMs: number },
-): Promise<void> {
-  const log = await destination.appender.open(topic.topicId, partition)
-  const { logStartOffset, logEndOffset } = log.state()
-  if (logStartOffset === logEndOffset) return
-  const query = { spec: { timestampMs: BigInt(oldestKeptMs) }, isolation: 'read_uncommitted' } as const
-  const found = (await client.listOffsets(topic.name, [partition], query)).get(partition) ?? logEndOffset
-  // A match proves that the earlier records are older. The log end only means that Kafka found none in the one segment
-  // that it searched, which also happens if that segment holds newer records that were deleted.
-  const expired =
-    found < logEndOffset
-      ? { endOffset: await datedEnd(log, found), largestTimestampMs: oldestKeptMs - 1 }
-      : await expiredEnd(log, { logEndOffset, oldestKeptMs })
-  if (expired.endOffset <= logStartOffset) return
-  await log.raiseLogStart(expired.endOffset, { reason: 'retention_time', ...expired, cutoffMs: oldestKeptMs })
-}
-
-/** A search also passes records without a timestamp, whose age is unknown. Resolves to 0 if it has ended with those. */
-async function datedEnd(log: ReadableLog, found: number): Promise<number> {
-  if (found <= log.state().logStartOffset) return 0
-  const [last] = batchesIn(await log.readBatches({ offset: found - 1, maxBytes: 1 }))
-  return last && last.maxTimestamp >= 0n ? found : 0
-}
-
-/** The offset after the expired batches at the start of the log. The next check continues a long read. */
-async function expiredEnd(
-  log: ReadableLog,
-  { logEndOffset, oldestKeptMs }: { logEndOffset: number; oldestKeptMs: number },
-): Promise<{ endOffset: number; largestTimestampMs: number }> {
-  let offset = log.state().logStartOffset
-  let largestTimestampMs = -1
-  for (let reads = 0; reads < READS_MAX && offset < logEndOffset; reads++) {
-    const headers = [...batchesIn(await log.readBatches({ offset, maxBytes: READ_BYTES }))]
-    if (headers.length === 0) break
-    for (const { maxTimestamp, lastOffset } of headers) {
-      if (maxTimestamp < 0n || maxTimestamp >= oldestKeptMs) return { endOffset: offset, largestTimestampMs }
-      offset = lastOffset + 1
-      largestTimestampMs = Math.max(largestTimestampMs, Number(maxTimestamp))
+    const key = `${topic.topicId}-${partition}`
+    try {
+      const reason = await deleteExpired(options, { topic, partition, retentionMs })
+      if (reason === undefined) return
+      if (!refusedBefore.has(key)) await onRefused(topic.topicId, { partition, reason })
+      refused.add(key)
+    } catch (error) {
+      logger.warn('retention was not applied', { topic: topic.name, partition, error: messageOf(error) })
     }
-  }
-  return { endOffset: offset, largestTimestampMs }
+  })
+  return refused
+}
+
+/** Resolves to the reason if the second check refuses the deletion. */
+async function deleteExpired(
+  { destination, client, clock }: OwnRetentionOptions,
+  { topic, partition, retentionMs }: DuePartition,
+): Promise<string | undefined> {
+  const log = await destination.appender.open(topic.topicId, partition)
+  const { logStartOffset: startOffset, logEndOffset } = log.state()
+  if (startOffset === logEndOffset) return undefined
+  const nowMs = Math.floor(clock.nowMs())
+  const cutoffMs = nowMs - retentionMs
+  const endOffset = Math.min(logEndOffset, await client.leaders.expiredBelow(topic.name, partition, BigInt(cutoffMs)))
+  if (endOffset <= startOffset) return undefined
+  const verdict = await checkRetention(
+    { read: offset => log.readBatches({ offset, maxBytes: CHECKED_BYTES }) },
+    { startOffset, endOffset, limits: { retentionMs, retentionBytes: -1 }, nowMs, keptBytes: 0 },
+  )
+  if (verdict.kind === 'refused') return verdict.reason
+  if (verdict.kind === 'justified')
+    await log.raiseLogStart(endOffset, {
+      reason: 'retention_time',
+      endOffset,
+      largestTimestampMs: cutoffMs - 1,
+      cutoffMs,
+    })
+  return undefined
 }

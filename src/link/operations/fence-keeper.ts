@@ -167,7 +167,7 @@ export class FenceKeeper {
     const note = () => changes.note(record, now => withHistory(now, { event: kind, reason, timeMs: clock.nowMs() }))
     if (first === 'note') await note()
     incidents.count(kind)
-    logger.warn('detected an external change to a mirror', { topic: record.mirrorTopic, reason })
+    logger.warn('a mirror has had an incident', { topic: record.mirrorTopic, kind, reason })
     if (first === 'count') await note()
   }
 }

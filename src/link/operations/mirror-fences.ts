@@ -101,6 +101,18 @@ export class MirrorFences extends FenceKeeper {
     await this.report(topicId, { kind: 'lost_replicas', reason: `partition ${partition}: ${reason}`, first: 'note' })
   }
 
+  /** Records that the second check has stopped a deletion by the mirror's own retention. */
+  async onRetentionRefused(
+    topicId: Uuid,
+    { partition, reason }: { readonly partition: number; readonly reason: string },
+  ): Promise<void> {
+    await this.report(topicId, {
+      kind: 'retention_refused',
+      reason: `partition ${partition}: ${reason}`,
+      first: 'note',
+    })
+  }
+
   /** Records that foreign transaction markers follow the mirrored records. The caller truncates them afterwards. */
   async onMarkersTruncated(
     topicId: Uuid,

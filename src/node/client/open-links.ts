@@ -88,6 +88,7 @@ export async function openLinks<Opened extends Pick<ClientLinks, 'engine'>>(
     destination,
     mirrors: () => mirrorsWithOwnRetention(engine, destination),
     intendedConfigs: topicId => engine.fences.trueConfigs(topicId),
+    onRefused: (...of) => engine.fences.onRetentionRefused(...of),
   })
   startup.onStop('retention', async () => retention.cancel())
   const { finishCalls } = destination

@@ -1,7 +1,8 @@
 /** Finds where a follower that is far behind continues, instead of fetching records that it would drop again. */
+import { searchByTime } from '../../client/time-search.ts'
 import type { EpochEntry } from '../../log/leader-epochs.ts'
 import type { TailStart } from '../../log/truncate-log.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { batchesIn, completeBytes } from '../../protocol/batches/batch-iteration.ts'
 import type { TailedReplica, TailPeers } from './tailed-replica.ts'
 
 export interface LeaderEnd {
@@ -14,6 +15,7 @@ export interface LeaderEnd {
  * themselves let this node recognize them after a promote.
  */
 const RETRIED_MS = 120_000
+const SEARCHED_BYTES = 1024 * 1024
 
 /** Undefined if there is nothing to skip. Rejects if the leader does not respond, or is in another epoch. */
 export async function findTailStart(
@@ -26,11 +28,17 @@ export async function findTailStart(
   const of = { topic, partition, leaderEpoch }
   let offset = highWatermark
   if (kindOf(topic) === 'forwarding-mirror') {
-    const recent = (await client.findRecord(leader, { ...of, timestamp: BigInt(Math.floor(nowMs - RETRIED_MS)) }))
-      .offset
-    if (recent >= 0) {
-      const { records } = await client.fetch(leader, { ...of, offset: recent, maxBytes: 1, servedBy: 'leader' })
-      const [batch] = batchesIn(records)
+    const read = async (from: number, maxBytes = SEARCHED_BYTES): Promise<Buffer> => {
+      const { records } = await client.fetch(leader, { ...of, offset: from, maxBytes, servedBy: 'leader' })
+      if (records.length === 0) throw new Error(`the leader has returned no records at offset ${from}`)
+      return records.subarray(0, completeBytes(records))
+    }
+    const list = (timestamp: bigint) => client.findRecord(leader, { ...of, timestamp })
+    const range = async () => ({ startOffset: logStartOffset, endOffset: highWatermark })
+    const recent = await searchByTime({ list, range, read }, BigInt(Math.max(0, Math.floor(nowMs - RETRIED_MS))))
+    if (recent.kind === 'unknown') throw new Error(recent.reason)
+    if (recent.kind === 'found') {
+      const [batch] = batchesIn(await read(recent.offset, 1))
       offset = Math.min(offset, batch?.baseOffset ?? -1)
     }
   }

@@ -1,5 +1,11 @@
 /** Reads one partition of the destination from its leader. It sees what consumers see: the log up to the HW. */
-import { DEBUGGING_REPLICA, EARLIEST, LATEST, type ProducerState } from '../../../client/partition-requests.ts'
+import {
+  DEBUGGING_REPLICA,
+  EARLIEST,
+  LATEST,
+  type LogBound,
+  type ProducerState,
+} from '../../../client/partition-requests.ts'
 import type { RetentionLimits } from '../../../core/retention-limits.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorLogState, NodeLog, OpenTransaction } from '../../../link/ports/index.ts'
@@ -105,12 +111,13 @@ export class LeaderLog {
   /** The first offset whose timestamp is at least this one. Undefined does not prove that there is none. */
   async search(timestamp: number): Promise<number | undefined> {
     const { brokers } = this.#options.client
-    const offset = await this.atLeader(at => brokers.listOffset(at.leader, { ...at, timestamp: BigInt(timestamp) }))
+    const { offset } = await this.atLeader(at => brokers.findRecord(at.leader, { ...at, timestamp: BigInt(timestamp) }))
     return offset < 0 ? undefined : offset
   }
 
   #bounds(target: Target): Promise<[logStartOffset: number, highWatermark: number]> {
-    const list = (timestamp: bigint) => this.#options.client.brokers.listOffset(target.leader, { ...target, timestamp })
+    const list = (timestamp: LogBound) =>
+      this.#options.client.brokers.listOffset(target.leader, { ...target, timestamp })
     return Promise.all([list(EARLIEST), list(LATEST)])
   }
 }

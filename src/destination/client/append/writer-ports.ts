@@ -16,7 +16,7 @@ export interface WriteConnection extends Connection {
 /** The part of KafkaClient that the appender uses. */
 export interface WriterClient {
   readonly options: { readonly settings: { readonly requestTimeoutMs: number } }
-  readonly brokers: Pick<BrokerClient, 'listOffset' | 'producerStates' | 'readBatches'>
+  readonly brokers: Pick<BrokerClient, 'listOffset' | 'findRecord' | 'producerStates' | 'readBatches'>
   readonly connections: Connections
   readonly pool: {
     connectTo(brokerId: number): Promise<WriteConnection>

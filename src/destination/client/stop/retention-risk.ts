@@ -5,7 +5,6 @@ import { perBroker, type SharedApi } from '../../../client/shared-requests.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { bytesAtRisk, type RetentionLimits } from '../../../core/retention-limits.ts'
 import type { ReadableLog } from '../../../link/ports/index.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { DescribeLogDirsApi } from '../../../protocol/messages/35-describe-log-dirs.ts'
 
 interface LedPartition {
@@ -44,13 +43,9 @@ export function retentionRisks(
     const { logStartOffset: startOffset, logEndOffset: endOffset } = log.state()
     if (startOffset === endOffset) return 0
     const oldestKeptMs = limits.retentionMs < 0 ? 0 : clock.nowMs() - limits.retentionMs
-    const found =
-      oldestKeptMs > 0
-        ? await client.brokers.listOffset(led.leader, { ...led, timestamp: BigInt(Math.floor(oldestKeptMs)) })
-        : startOffset
-    const [last] = found < 0 ? batchesIn(await log.readBatches({ offset: endOffset - 1, maxBytes: 1 })) : []
-    if (last && last.maxTimestamp >= oldestKeptMs) throw new Error('a search by time finds no offset in the partition')
-    const keptOffset = found < 0 ? endOffset : found
+    const query = { spec: { timestampMs: BigInt(Math.floor(oldestKeptMs)) }, isolation: 'read_uncommitted' } as const
+    const found = oldestKeptMs > 0 ? await client.listOffsets(led.topic, [led.partition], query) : undefined
+    const keptOffset = Math.min(endOffset, found?.get(led.partition) ?? startOffset)
     if (keptOffset <= startOffset && limits.retentionBytes < 0) return 0
     return bytesAtRisk({ startOffset, keptOffset, endOffset, sizeBytes: await sizeOf(led.leader, led) }, limits)
   }

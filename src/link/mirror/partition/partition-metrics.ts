@@ -28,6 +28,7 @@ export const incidentKinds = [
   'taken_away',
   'group_beyond_end',
   'lost_replicas',
+  'retention_refused',
 ] as const
 
 export type IncidentKind = (typeof incidentKinds)[number]

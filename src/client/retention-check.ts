@@ -1,0 +1,61 @@
+/**
+ * The second check before Lockstep applies retention itself. It uses nothing of the first decision but its offset: it
+ * reads the end of the range, and compares that with the limits again.
+ */
+import type { RetentionLimits } from '../core/retention-limits.ts'
+import { recordsIn } from '../protocol/batches/records-of.ts'
+import { batchesOf, type OffsetRange, type SearchedLog } from './time-search.ts'
+
+export interface PlannedDeletion extends OffsetRange {
+  readonly limits: RetentionLimits
+  /** Undefined if the clock is not trusted. */
+  readonly nowMs: number | undefined
+  /** The bytes that are known to remain. */
+  readonly keptBytes: number
+}
+
+export type RetentionVerdict =
+  | { readonly kind: 'justified' }
+  /** The last records have no timestamp, so reading cannot tell their age. */
+  | { readonly kind: 'undated' }
+  | { readonly kind: 'refused'; readonly reason: string }
+
+export async function checkRetention(
+  log: Pick<SearchedLog, 'read'>,
+  deletion: PlannedDeletion,
+): Promise<RetentionVerdict> {
+  const { startOffset, endOffset, limits, nowMs, keptBytes } = deletion
+  const { retentionMs, retentionBytes } = limits
+  if (retentionBytes >= 0 && keptBytes >= retentionBytes) return { kind: 'justified' }
+  const newest = await newestAtEnd(log, deletion)
+  if (newest === undefined) return { kind: 'justified' }
+  if (retentionMs >= 0 && nowMs !== undefined) {
+    if (newest < 0n) return { kind: 'undated' }
+    if (newest < nowMs - retentionMs) return { kind: 'justified' }
+  }
+  const reason =
+    `retention was about to delete offsets ${startOffset} to ${endOffset - 1}, although they end with the timestamp ` +
+    `${newest}, and neither retention.ms=${retentionMs} nor retention.bytes=${retentionBytes} justifies that. ` +
+    'Nothing was deleted'
+  return { kind: 'refused', reason }
+}
+
+/** The largest timestamp of the last records of the range. Undefined if compaction has removed all its records. */
+async function newestAtEnd(log: Pick<SearchedLog, 'read'>, range: OffsetRange): Promise<bigint | undefined> {
+  let newest: bigint | undefined
+  for (let end = range.endOffset, span = 1; newest === undefined && end > range.startOffset; span *= 4) {
+    const from = Math.max(range.startOffset, end - span)
+    for await (const { header, bytes } of batchesOf(log, { startOffset: from, endOffset: end })) {
+      if (header.recordCount === 0) continue
+      const isWhole = header.baseOffset >= range.startOffset && header.lastOffset < range.endOffset
+      const records = isWhole
+        ? [{ offset: header.lastOffset, timestamp: header.maxTimestamp }]
+        : recordsIn(bytes, header)
+      for (const { offset, timestamp } of records)
+        if (offset >= range.startOffset && offset < range.endOffset && (newest === undefined || timestamp > newest))
+          newest = timestamp
+    }
+    end = from
+  }
+  return newest
+}
