@@ -50,11 +50,15 @@ export class LogTail {
     this.#contents.knowsProducers = true
   }
 
-  /** What `drop` can free below this offset, now or as soon as the offset has passed the log end. */
-  bytesBelow(offset: number): number {
+  /** Gives the segments that have no generation yet this one. Later batches go into a new segment. */
+  endGeneration(generation: number): void {
+    for (const segment of this.#contents.segments.all) if (segment.sizeBytes > 0) segment.generation ??= generation
+  }
+
+  /** What `drop` can free below this offset, now or as soon as the offset has passed the log end. Oldest first. */
+  segmentsBelow(offset: number): readonly Pick<Segment, 'sizeBytes' | 'generation'>[] {
     const { active } = this.#contents.segments
-    const closed = this.#closedBelow(offset).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-    return closed + (active.baseOffset < offset ? active.sizeBytes : 0)
+    return [...this.#closedBelow(offset), ...(active.baseOffset < offset ? [active] : [])]
   }
 
   /** Deletes the oldest segments that end at or below `limit`, until they amount to `bytes`. */

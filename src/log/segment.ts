@@ -32,6 +32,8 @@ export class Segment {
   readonly #place: SegmentPlace
   /** When it was created or opened. */
   readonly createdMs: number
+  /** Set by a disk limit, which drops older generations first. The next batch then begins a new segment. */
+  generation: number | undefined
   readonly #largest: LargestTimestamp
   /**
    * From 0 to below 1: the same after a restart, and another for the segments of other partitions that began with this
@@ -86,6 +88,7 @@ export class Segment {
   /** True if the next batch begins a new segment because this one is old or its index full. */
   isOver(cursor: BatchCursor, config: LogConfig, nowMs: number): boolean {
     if (this.#sizeBytes === 0) return false
+    if (this.generation !== undefined) return true
     const jitterMs = this.#jitter * Math.min(config.segmentJitterMs, config.segmentMs)
     return this.#ageMs(cursor, nowMs) > ageMsMax(config) - jitterMs || this.indexes.isFull(config)
   }

@@ -62,7 +62,7 @@ export abstract class Replica {
     this.log = options.log
     this.deletions = options.deletions
     this.tails = options.tails
-    this.whole = options.tails?.wholeLogOf(this) ?? options.log
+    this.whole = options.tails?.opened(this) ?? options.log
     this.brokerId = options.brokerId
     this.#assignment = options.assignment
     this.#settings = options.settings

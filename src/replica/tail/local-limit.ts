@@ -26,6 +26,11 @@ export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'
 const SHARE = { idle: 0.1, low: 0.6, high: 0.75, blocked: 0.8, reserved: 0.9 }
 /** A segment takes at most this share, so that dropping one leaves most of the tail. */
 export const SEGMENT_SHARE = 1 / 32
+/**
+ * All logs begin a new segment whenever this share has been appended. Dropping the oldest segments then leaves every
+ * partition about the same time span, however busy it is. Brokers that lose their last writes fetch them from there.
+ */
+const GENERATION_SHARE = 1 / 5
 /** An append waits this long for brokers that are merely slower than the source. */
 const WAIT_MS = 5000
 const POLL_MS = 10
@@ -40,6 +45,8 @@ export class LocalLimit {
   /** Between two sweeps, it is an upper bound. */
   #usedBytes = 0
   #appendingBytes = 0
+  #generation = 0
+  #generationBytes = 0
   #sweeping: Promise<void> | undefined
   #nextSweepMs = 0
   #refused: { readonly reason: string; readonly atMs: number } | undefined
@@ -52,6 +59,11 @@ export class LocalLimit {
 
   get usedBytes(): number {
     return this.#limited().reduce((sum, { log }) => sum + log.sizeBytes, 0)
+  }
+
+  /** The next sweep corrects the sum if the log does not count, or has counted before. */
+  opened({ log }: TailedReplica): void {
+    this.#usedBytes += log.sizeBytes
   }
 
   /** Why a mirror is waiting for room, with the remedy. */
@@ -122,6 +134,8 @@ export class LocalLimit {
       return await append()
     } finally {
       this.#appendingBytes -= bytes
+      this.#generationBytes += bytes
+      if (this.#generationBytes >= GENERATION_SHARE * this.#options.bytesMax) this.#endGeneration()
       if (this.#usedBytes > SHARE.high * this.#options.bytesMax) void this.sweep()
     }
   }
@@ -140,6 +154,12 @@ export class LocalLimit {
     await this.#sweeping
   }
 
+  #endGeneration(): void {
+    this.#generationBytes = 0
+    this.#generation++
+    for (const { log } of this.#limited()) log.tail.endGeneration(this.#generation)
+  }
+
   async #sweep(): Promise<void> {
     const { bytesMax, hosted, clock, storageFailed } = this.#options
     const beganMs = clock.monotonicMs()
@@ -148,23 +168,38 @@ export class LocalLimit {
     // Only now is it worth finding out which logs count.
     if (this.#usedBytes > SHARE.high * bytesMax) this.#usedBytes = this.#appendingBytes + this.usedBytes
     if (this.#usedBytes <= SHARE.high * bytesMax) return
-    let excess = this.#usedBytes - SHARE.low * bytesMax
-    const largestFirst = this.#limited()
-      .map(replica => ({ replica, bytes: replica.log.tail.bytesBelow(replica.highWatermark) }))
-      .filter(({ replica, bytes }) => bytes > 0 && this.#mayDrop(replica))
-      .sort((a, b) => b.bytes - a.bytes)
+    const shares = this.#oldest(this.#usedBytes - SHARE.low * bytesMax)
     // A scan of thousands of logs that frees nothing must not take much of the CPU time.
-    if (largestFirst.length === 0) this.#nextSweepMs = beganMs + POLL_MS + 10 * (clock.monotonicMs() - beganMs)
-    await forEachBounded(largestFirst, PARALLEL_DROPS, async ({ replica, bytes: available }) => {
-      const bytes = Math.min(excess, available)
-      if (bytes <= 0 || this.#isClosed) return
-      excess -= bytes
+    if (shares.size === 0) this.#nextSweepMs = beganMs + POLL_MS + 10 * (clock.monotonicMs() - beganMs)
+    await forEachBounded([...shares], PARALLEL_DROPS, async ([replica, bytes]) => {
+      if (this.#isClosed) return
       await replica.writes
         .run(() => this.#drop(replica, bytes))
         .catch(error => {
           if (!replica.unavailable && isStorageFailure(error)) storageFailed(replica, error)
         })
     })
+  }
+
+  /** How much each log must drop to free `bytes`. Within a generation, all logs give up the same share. */
+  #oldest(bytes: number): Map<TailedReplica, number> {
+    const segments = this.#limited()
+      .filter(replica => this.#mayDrop(replica))
+      .flatMap(replica => {
+        const below = replica.log.tail.segmentsBelow(replica.highWatermark).filter(({ sizeBytes }) => sizeBytes > 0)
+        return below.map(({ sizeBytes, generation = this.#generation + 1 }, index) => {
+          return { replica, sizeBytes, age: generation + (index + 1) / (below.length + 1) }
+        })
+      })
+      .sort((a, b) => a.age - b.age || b.sizeBytes - a.sizeBytes)
+    const shares = new Map<TailedReplica, number>()
+    let excess = bytes
+    for (const { replica, sizeBytes } of segments) {
+      if (excess <= 0) break
+      shares.set(replica, (shares.get(replica) ?? 0) + sizeBytes)
+      excess -= sizeBytes
+    }
+    return shares
   }
 
   /** Runs in the write queue, because a truncation lowers the high watermark. */
