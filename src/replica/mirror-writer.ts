@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../core/clock.ts'
 import type { StartEvidence, TruncationEvidence } from '../core/evidence.ts'
+import type { LostRange } from '../core/lost-range.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
@@ -29,6 +30,7 @@ export interface MirrorState {
   readonly cleanedOffset?: number
   /** Describes the records that no replica has any more. */
   readonly loss?: string
+  readonly lostRange?: LostRange | undefined
   /** Present while the high watermark cannot advance. The whole ISR has the log up to `replicatedEnd`. */
   readonly underMinIsr?: { readonly inSync: number; readonly required: number; readonly replicatedEnd: number }
 }
@@ -63,7 +65,7 @@ export class MirrorWriter {
     const isEmpty = sizeBytes === 0 && !isPartial
     const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
     const loss = isPartial ? this.#partition.loss : undefined
-    if (loss !== undefined) Object.assign(state, { loss })
+    if (loss !== undefined) Object.assign(state, { loss, lostRange: this.#partition.lostRange })
     const { isr, effectiveMinIsr: required } = this.#partition
     if (isr.length >= required) return state
     const { followerEnds, assignment } = this.#partition
@@ -132,7 +134,12 @@ export class MirrorWriter {
   async truncate(wanted: number, evidence: TruncationEvidence): Promise<MirrorState> {
     const { log, whole, highWatermark } = this.#partition
     // The log cannot find the start of a batch that it has dropped, or may drop before the truncation runs.
-    const mayBeDropped = this.#partition.tails && wanted > log.logStartOffset && wanted < highWatermark
+    const mayBeDropped =
+      this.#partition.tails &&
+      wanted > log.logStartOffset &&
+      wanted < highWatermark &&
+      // A broker's log ends with a whole batch.
+      evidence.reason !== 'brokers_log_end'
     const found =
       mayBeDropped && (await whole.read({ offset: wanted, maxBytes: 1, maxOffset: Infinity, minOneBatch: true }))
     const [batch] = found && found.kind === 'batches' ? batchesIn(found.records) : []

@@ -1,5 +1,6 @@
 /** A partition that this node leads: its leader epoch, ISR and high watermark. */
 import assert from 'node:assert/strict'
+import { keepsHistory, type LostRange } from '../core/lost-range.ts'
 import type { PartitionImage } from '../metadata/metadata-image.ts'
 import type { FollowerFetch, SentOffsets } from './leading/follower-state.ts'
 import { InSyncReplicas } from './leading/in-sync-replicas.ts'
@@ -76,7 +77,7 @@ export class Partition extends Replica {
   }
 
   /** What this node has dropped and all Kafka replicas have lost. They cannot get past it. */
-  get lostRange(): { readonly from: number; readonly to: number; readonly brokers: readonly number[] } | undefined {
+  get lostRange(): LostRange | undefined {
     return this.tails?.lostRange(this)
   }
 
@@ -86,10 +87,13 @@ export class Partition extends Replica {
     if (!missing) return undefined
     const { from, to, holders } = missing
     const range = `offsets ${from} to ${to - 1} of ${this.name}`
-    return holders.length > 0
-      ? `only broker ${holders.join(' or ')} may still have ${range}. Restart it, and keep its disk`
-      : `no replica has ${range} any more. Delete the mirror and create it again, or fail over to keep the records ` +
-          `from offset ${to} on`
+    if (holders.length > 0)
+      return `only broker ${holders.join(' or ')} may still have ${range}. Restart it with its disk, or else unregister it`
+    const kept = keepsHistory(missing, this.log) ? `below offset ${from}` : `from offset ${to} on`
+    return (
+      `no replica has ${range} any more. A running mirror fetches them again if its source still has offset ${to}. ` +
+      `Otherwise create the mirror again, or fail over to keep the records ${kept}`
+    )
   }
 
   /** Undefined unless the follower fetches what this node has dropped. */
@@ -200,7 +204,11 @@ export class Partition extends Replica {
    */
   truncationNeedsNewEpoch(offset: number): boolean {
     const { logEndOffset } = this.log
-    const hasFollowers = this.assignment.replicas.length > 1
+    // Brokers that end below a lost range have nothing to truncate.
+    const isAboveBrokers = offset >= (this.lostRange?.from ?? Number.POSITIVE_INFINITY)
+    const hasFollowers = this.assignment.replicas.some(
+      id => id !== this.brokerId && !(isAboveBrokers && this.#context.isKafkaBroker(id)),
+    )
     return hasFollowers && offset < logEndOffset && this.log.epochAt(logEndOffset - 1) === this.leaderEpoch
   }
 

@@ -19,9 +19,11 @@ function fixture(replicas: readonly number[] = [1001, 1, 2], isr: readonly numbe
     brokerId: 1001,
     controller: cluster.controller,
     forwards: () => forwards,
+    resign: () => void cluster.commands.push('resign'),
     logger: silentLogger,
   })
-  return { cluster, placed, begin: () => epochBump.begin(fakeId('orders'), 0) }
+  const end = () => epochBump.end(fakeId('orders'), 0)
+  return { cluster, placed, begin: () => epochBump.begin(fakeId('orders'), 0), end }
 }
 
 test('an in-sync Kafka broker leads for a moment, and all is as before in a later epoch', async () => {
@@ -96,4 +98,14 @@ test('nothing is begun by a node that does not lead, nor while replicas are move
   Object.assign(moving.placed(), { addingReplicas: [3] })
   await rejects(moving.begin(), /during a reassignment/)
   deepEqual([led.cluster.commands, moving.cluster.commands], [[], []])
+})
+
+test('without a Kafka broker in sync, an epoch ends through the standby, or else by a resignation', async () => {
+  const replicas = [1001, 1002, 1, 2]
+  const withStandby = fixture(replicas, [1001, 1002])
+  await withStandby.end()
+  deepEqual([withStandby.placed().leader, withStandby.placed().replicas], [1002, replicas])
+  const alone = fixture(replicas, [1001])
+  await alone.end()
+  deepEqual(alone.cluster.commands, ['resign'])
 })

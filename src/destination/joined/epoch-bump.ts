@@ -22,6 +22,8 @@ export interface EpochBumpOptions {
   }
   /** True if producers write to the mirror through the node that leads it. */
   readonly forwards: (topicId: Uuid) => boolean
+  /** Has this node fenced for one heartbeat, which ends all its leader epochs. */
+  readonly resign: () => void
   readonly logger: Logger
 }
 
@@ -64,6 +66,15 @@ export class EpochBump {
     if (leader !== brokerId || leaderEpoch <= before.leaderEpoch)
       throw new Error(`partition ${partition} is led by ${leader} in epoch ${leaderEpoch} now`)
     logger.info('started a new leader epoch so that followers detect the truncation', { topic, partition, leaderEpoch })
+  }
+
+  /** Ends this node's epoch while no Kafka broker is in sync. The standby leads the next one, or else this node. */
+  async end(topicId: Uuid, partition: number): Promise<void> {
+    const before = this.#placed(topicId, partition)
+    if (before.leader !== this.#options.brokerId) return
+    const node = isPending(before) ? undefined : this.#inSync(before, 'node')
+    if (node === undefined) this.#options.resign()
+    else await this.#passTo(node, { topic: this.#nameOf(topicId), partition }, before)
   }
 
   /** Another replica of this kind that can lead. */

@@ -41,6 +41,7 @@ async function ledAgain(theirs: readonly Buffer[], leadership: ReclaimedLeadersh
       reported.push(`cut: ${reason}`)
     },
     onRecordsLost: async (_id, { reason }) => void reported.push(`lost: ${reason}`),
+    endEpoch: async (_id, index) => void reported.push(`passed on ${index}`),
     bumpEpoch: async (_id, index) => void reported.push(`forked ${index}`),
   })
   return { bench, partition, reported, again: () => reclaim.reclaim(partition, mirror) }

@@ -2,9 +2,12 @@
  * Checks a mirror's log before this node resumes mirroring after another leader. Foreign transaction markers are
  * truncated, because they occupy offsets of source records. Foreign records are kept, and the mirror fails.
  */
+import { evidenceToSkip, evidenceToTruncate, keepsHistory, stopLossText } from '../../core/lost-range.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
 import type { MirrorWriter } from '../../replica/mirror-writer.ts'
 import type { Partition } from '../../replica/partition.ts'
+import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { type ForeignTail, foreignTail } from './foreign-tail.ts'
 
 /** A partition according to the replayed link state. Of a mirror, only batches in `ledEpochs` came from the source. */
@@ -29,17 +32,18 @@ export interface MirrorReclaimOptions {
     topicId: Uuid,
     of: { readonly partition: number; readonly reason: string },
   ) => Promise<void>
-  /** Records durably that no replica has some of a mirror's records any more. */
+  /** Records durably what a stop gives up, because no replica has some of the mirror's records any more. */
   readonly onRecordsLost: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
   /** Resolves when this node leads the partition in a later epoch. */
   readonly bumpEpoch: (topicId: Uuid, partition: number) => Promise<void>
+  /** Ends this node's leader epoch without a Kafka broker. Any node may lead the next one. */
+  readonly endEpoch: (topicId: Uuid, partition: number) => Promise<void>
 }
 
 export class MirrorReclaim {
   readonly #options: MirrorReclaimOptions
   /** The leader epoch in which each partition was last checked. One check suffices: no other broker appends in it. */
   readonly #reclaimed = new WeakMap<Partition, number>()
-  readonly #reportedLoss = new WeakSet<Partition>()
 
   constructor(options: MirrorReclaimOptions) {
     this.#options = options
@@ -60,21 +64,32 @@ export class MirrorReclaim {
     this.#reclaimed.set(partition, leaderEpoch)
   }
 
-  /** The brokers cannot get past lost records. A failover must finish, so it lets the log start behind them. */
-  async #checkLoss(partition: Partition, mirror: Pick<MirrorWriter, 'raiseLogStart'>): Promise<void> {
-    const { topicId, topic, index, lostRange } = partition
-    if (!lostRange) return
-    const { from, to } = lostRange
+  /**
+   * The brokers cannot get past records that they have lost and this node has dropped. Rejects until the log could go
+   * back to them. A running mirror does that once its source has responded. A stop must finish without the source.
+   */
+  async #checkLoss(partition: Partition, mirror: Pick<MirrorWriter, 'truncate' | 'raiseLogStart'>): Promise<void> {
+    const { topicId, topic, index, name, log, lostRange } = partition
+    const absent = partition.tails?.absentBrokers(partition) ?? []
+    if (absent.length === 0) return
     const leadership = this.#options.leadershipOf(topicId, { topic, partition: index })
     const isStopping = leadership.kind === 'mirror' && leadership.isStopping === true
-    const loss = `no replica has offsets ${from} to ${to - 1} any more`
-    const reason = isStopping ? `${loss}, so the stopped topic starts at offset ${to}` : loss
-    if (isStopping || !this.#reportedLoss.has(partition))
-      await this.#options.onRecordsLost(topicId, { partition: index, reason })
-    this.#reportedLoss.add(partition)
+    // An append would need another leader epoch before a truncation, and a stop would record an end that does not last.
+    if (!lostRange && (isStopping || absent.some(({ isAwaited }) => isAwaited)))
+      throw new PartitionUnavailable(
+        ErrorCode.NOT_ENOUGH_REPLICAS,
+        partition.loss ?? `no Kafka broker is in sync. Restart broker ${absent.map(({ id }) => id).join(' or ')}`,
+      )
+    if (!lostRange || leadership.kind !== 'mirror') return
+    const truncates = !isStopping || keepsHistory(lostRange, log)
+    if (truncates && partition.truncationNeedsNewEpoch(lostRange.from)) {
+      await this.#options.endEpoch(topicId, index)
+      throw new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${name} goes back in its next leader epoch`)
+    }
     if (!isStopping) return
-    const reports = { brokers: lostRange.brokers, reportedEnds: partition.followerEnds }
-    await mirror.raiseLogStart(to, { reason: 'lost_range', localStartOffset: to, ...reports })
+    await this.#options.onRecordsLost(topicId, { partition: index, reason: stopLossText(lostRange, log) })
+    if (truncates) await mirror.truncate(lostRange.from, evidenceToTruncate(lostRange))
+    else await mirror.raiseLogStart(lostRange.to, evidenceToSkip(lostRange))
   }
 
   /** A mirror that is stopping keeps foreign records. */

@@ -1,6 +1,7 @@
 /** A mirror log in memory that loses what was not flushed when its process is killed. */
 
 import { checkStart, checkTruncation, type StartEvidence, type TruncationEvidence } from '../../core/evidence.ts'
+import type { LostRange } from '../../core/lost-range.ts'
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { KafkaLog, LockstepLog } from '../../destination/producer-logs.ts'
 import { retryingProducerIds } from '../../log/forwarded-producers.ts'
@@ -40,6 +41,8 @@ export class FakePartition {
   /** Whose records are below has been forgotten. */
   producersFrom = 0
   isLedByKafka = false
+  /** It ends when the log is truncated to it. */
+  lostRange: LostRange | undefined
   /** The result of every append while it is set. */
   refusal: Exclude<AppendResult, { kind: 'appended' }> | undefined
 
@@ -103,7 +106,12 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
     const { cleanedOffset, batches } = this.#partition
     const known = { replicasEnd: logEndOffset, lastEpoch: batches.at(-1)?.header.leaderEpoch }
     const state = { logStartOffset, logEndOffset, highWatermark: logEndOffset, leaderEpoch, isEmpty, cleanedOffset }
-    return { ...state, ...known }
+    const { lostRange } = this.#partition
+    return {
+      ...state,
+      ...known,
+      ...(lostRange && lostRange.from < logEndOffset && { lostRange, loss: 'records are lost' }),
+    }
   }
 
   async refresh(): Promise<MirrorLogState> {

@@ -31,6 +31,7 @@ import {
   skipDeleted,
   type TruncationParts,
   truncateReported,
+  truncateToBrokers,
   truncateToSource,
 } from './partition/repairs.ts'
 import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
@@ -178,6 +179,7 @@ export class MirrorPartition implements FetchSink {
     const foreign = await this.#foreignTail()
     if (foreign) return foreign
     const before = log.state()
+    if (before.lostRange) return this.#returnToBrokers(response)
     // The log has changed since this fetch was sent, so the response is dropped and fetched again.
     if (response.fetchOffset !== this.position().offset) return 'continue'
     const admitted = gate.admitted(response)
@@ -222,6 +224,25 @@ export class MirrorPartition implements FetchSink {
     this.#backoff.reset()
     this.#responded(batches)
     return verified.refusal ? this.#failed(verified.refusal) : 'continue'
+  }
+
+  /** The Kafka brokers end below this node's tail, so nothing that it appends could be replicated. */
+  async #returnToBrokers(response: FetchedBatches): Promise<SinkDecision> {
+    const { log, truncate, metrics } = this.#options
+    metrics.lag.seen(response)
+    try {
+      await this.#followLogStart(response.logStartOffset, response.highWatermark)
+      const { lostRange, loss } = log.state()
+      if (!lostRange) return 'continue'
+      // The tail may be the last copy of records that the source has deleted.
+      if (!truncate || response.logStartOffset > lostRange.to) throw new Error(loss)
+      this.#gaps.reset()
+      await truncateToBrokers({ ...this.#repairParts, truncate }, lostRange)
+      this.#fetchFrom = 0
+      return 'continue'
+    } catch (error) {
+      return this.#held(error)
+    }
   }
 
   /** Makes the log start offset follow the source's at once. Undefined if it does already. */

@@ -1,4 +1,5 @@
 /** The partition logs of the local cluster. What a log offers depends on which broker leads the partition. */
+import type { LostRange } from '../../core/lost-range.ts'
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { OpenTransaction } from './transaction-ports.ts'
 
@@ -17,6 +18,8 @@ export interface MirrorLogState {
   readonly cleanedOffset?: number
   /** Describes the records that the node has dropped and the Kafka brokers have lost, with the remedy. */
   readonly loss?: string
+  /** Present once every Kafka broker has reported such a loss. Nothing can be replicated until the log goes back. */
+  readonly lostRange?: LostRange | undefined
   /** The leader epoch of the last batch, as of the last `refresh`. Absent if there is none or it is unknown. */
   readonly lastEpoch?: number | undefined
   /**

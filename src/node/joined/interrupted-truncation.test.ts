@@ -28,7 +28,7 @@ test('the standby leads, and no config stays, wherever the truncating node dies'
   for (let requests = 1; requests <= 5; requests++) {
     const { kafka, clock } = withStandby(t, [1001, 1002, 1, 2])
     const { controller, hasDied } = kafka.mortalNode(1001, requests)
-    const bump = new EpochBump({ brokerId: 1001, controller, forwards: () => false, logger })
+    const bump = new EpochBump({ brokerId: 1001, controller, forwards: () => false, resign() {}, logger })
     await bump.begin(fakeId('orders'), 0).catch(() => {})
     ok(hasDied())
     await clock.advance(70_000)

@@ -41,10 +41,12 @@ export interface DestinationParts {
   readonly nodeLogs: Pick<NodeLogs, 'call'>
   /** Why this node's metadata may be outdated. */
   readonly staleReason: () => string | undefined
+  /** Gives up all leaderships for a moment. */
+  readonly resign: () => void
   /** Undefined until the engine exists. */
   readonly reservedIds: () => ReservedProducerIds | undefined
   /** Looked up when it is needed: the engine is made with the destination. */
-  readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch'> &
+  readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch' | 'endEpoch'> &
     Pick<JoinedFenceOptions, 'kindOf'> & { isMirroring(topicId: Uuid): boolean }
 }
 
@@ -62,7 +64,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
   const defaultOf = (key: string): string | null | undefined => destination.defaultTopicConfig(key)
   const fence = new JoinedFence({ brokerId, controller, client, replicas, security, kindOf, defaultOf, clock, logger })
   const forwards = (topicId: Uuid) => kindOf(topicId) === 'forwarding' && fences().isMirroring(topicId)
-  const epochBump = new EpochBump({ brokerId, controller, forwards, logger })
+  const epochBump = new EpochBump({ brokerId, controller, forwards, resign: parts.resign, logger })
   const mirroredIds = mirroredProducerIds({
     ...parts,
     brokerId,
@@ -85,6 +87,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
       onMarkersTruncated: (...of) => fences().onMarkersTruncated(...of),
       onRecordsLost: (...of) => fences().onRecordsLost(...of),
       bumpEpoch: (topicId, partition) => epochBump.begin(topicId, partition),
+      endEpoch: (topicId, partition) => epochBump.end(topicId, partition),
     }),
     barrier,
     groups: new GroupRequests({

@@ -207,7 +207,8 @@ async function makeLinks({ settings, environment, startup }: Start, cluster: Clu
   const fixture = { observe: sources.observe, clock, random, logger }
   const heartbeatIntervalMs = numberOf(settings, 'broker.heartbeat.interval.ms')
   const staleReason = () => staleMetadata({ nodeId, observer, membership, heartbeatIntervalMs })
-  const ofLinks = { ...storage, ...ofNodes, ...fixture, settings, controller, statusOf, staleReason }
+  const resign = () => membership.resign()
+  const ofLinks = { ...storage, ...ofNodes, ...fixture, settings, controller, statusOf, staleReason, resign }
   const { engine, ...links } = await joinedLinks(ofLinks, startup)
   return { engine, ...links, forwarding, sources, coordinators, statusOf, writeGate, hasAuthorizer }
 }

@@ -104,15 +104,17 @@ test('a range is lost only once every broker has reported that it lacks it', asy
   await mirror.replaceDisk(1)
   await mirror.clock.advance(3000)
   strictEqual(mirror.leader.lostRange, undefined)
-  match(mirror.leader.loss ?? '', /^only broker 2 may still have offsets 0 to \d+ of orders-0\. .* keep its disk$/)
+  match(
+    mirror.leader.loss ?? '',
+    /^only broker 2 may still have offsets 0 to \d+ of orders-0\. .* with its disk, or else unregister it$/,
+  )
   mirror.cluster.replaceDisk(2)
   await mirror.cluster.start(2)
   await mirror.clock.advance(3000)
   deepStrictEqual(mirror.leader.lostRange, {
     from: 0,
     to: mirror.leader.log.tail.startOffset,
-    brokers: [1, 2],
-    holders: [],
+    brokerEnds: BROKERS.map(id => [id, 0]),
   })
   deepStrictEqual(
     BROKERS.map(id => mirror.replica(id).log.logEndOffset),

@@ -3,9 +3,10 @@ import type { ProducerState } from '../../client/partition-requests.ts'
 import { ByteBudget } from '../../core/byte-budget.ts'
 import { repeat, sharedSleep, type Timer } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
+import type { LostRange } from '../../core/lost-range.ts'
 import { ProducerEntry } from '../../log/producer-entry.ts'
 import type { TailStart } from '../../log/truncate-log.ts'
-import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
+import { isActiveBroker, isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { BrokerReads } from './broker-reads.ts'
@@ -20,11 +21,7 @@ interface LedReplica extends TailedReplica {
   readonly followerEnds: ReadonlyMap<number, number>
 }
 
-interface MissingRange {
-  readonly from: number
-  readonly to: number
-  /** The Kafka replicas. */
-  readonly brokers: readonly number[]
+interface MissingRange extends LostRange {
   /** The Kafka replicas that may still have it, such as one that is down. */
   readonly holders: readonly number[]
 }
@@ -63,6 +60,12 @@ export class LogTails {
     this.#timer = repeat(clock, PERIOD_MS, () => this.#check())
   }
 
+  /** Call it for every new replica, whose log counts against the limit at once. */
+  opened(replica: TailedReplica): WholeLog {
+    this.limit.opened(replica)
+    return this.wholeLogOf(replica)
+  }
+
   wholeLogOf(replica: TailedReplica): WholeLog {
     return new WholeLog(replica, this.brokers)
   }
@@ -98,13 +101,28 @@ export class LogTails {
     const { lacking, others = [] } = Object.groupBy(brokers, ([, end]) => (end >= 0 && end < to ? 'lacking' : 'others'))
     if (!lacking) return undefined
     const from = Math.max(log.logStartOffset, ...lacking.map(([, end]) => end))
-    return { from, to, brokers: brokers.map(([id]) => id), holders: others.map(([id]) => id) }
+    return { from, to, brokerEnds: brokers, holders: others.map(([id]) => id) }
   }
 
   /** The dropped offsets that every Kafka replica has reported not to have. */
-  lostRange(replica: LedReplica): MissingRange | undefined {
+  lostRange(replica: LedReplica): LostRange | undefined {
     const missing = this.missingRange(replica)
-    return missing?.holders.length === 0 ? missing : undefined
+    if (!missing || missing.holders.length > 0) return undefined
+    const { from, to, brokerEnds } = missing
+    return { from, to, brokerEnds }
+  }
+
+  /**
+   * The Kafka replicas of a tail, while none is in sync. The log may have to go back to them, so its end is not final.
+   * `isAwaited` selects those that run, and have not fetched in this leader epoch yet.
+   */
+  absentBrokers(replica: LedReplica): { readonly id: number; readonly isAwaited: boolean }[] {
+    if (!replica.log.tail.isPartial || this.brokers.brokersOf(replica).length > 0) return []
+    const image = this.#options.image()
+    return [...replica.followerEnds].flatMap(([id, end]) => {
+      const broker = image.brokers.get(id)
+      return broker && isJavaBroker(image, id) ? { id, isAwaited: end < 0 && isActiveBroker(broker) } : []
+    })
   }
 
   /**

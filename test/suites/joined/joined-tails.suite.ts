@@ -3,7 +3,7 @@
  * everything that clients read, are those of a full copy. The tests build on each other.
  */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
-import { readdir, rm, stat } from 'node:fs/promises'
+import { readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { runTool } from '../../support/child-process.ts'
@@ -17,7 +17,7 @@ import { eagerCleaner } from '../../support/scenarios/compacted-topic.ts'
 import { assertEqualTopics, waitUntilInSync } from '../../support/scenarios/equality.ts'
 import { type JoinedFixture, startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
 import { dumpLog, tailStartOf } from '../../support/scenarios/logs.ts'
-import type { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { type AlterMirrorRow, MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import type { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
 
@@ -35,7 +35,11 @@ before(async () => {
   if (skip !== false) return
   const cluster = { 'default.replication.factor': '3', 'min.insync.replicas': '2', 'broker.session.timeout.ms': '4000' }
   fixture = await opened.add(startJoinedFixture({ brokers: 3, properties: { ...cluster, ...quick, ...eagerCleaner } }))
-  const properties = { ...quick, 'lockstep.log.local.max.bytes': String(LIMIT) }
+  const properties = {
+    ...quick,
+    'lockstep.log.local.max.bytes': String(LIMIT),
+    'log.retention.check.interval.ms': '500',
+  }
   nodes = await Promise.all([fixture.join({ nodeId: 1001, properties }), fixture.join({ nodeId: 1002, properties })])
   link = await eventually(() =>
     fixture.link(nodes[0], { 'replica.fetch.max.bytes': '32768', 'topic.config.sync.include': 'retention.ms' }),
@@ -95,6 +99,14 @@ async function stateOf(side: TopicSide, topic: string) {
   return new Map(records.map(([offset, , , key, value]) => [key, `${offset} ${value}`]))
 }
 
+async function previewFailover(topic: string) {
+  const path = `/links/${link.name}/mirrors:failover?validate_only=true`
+  const { data } = (await nodes[0].rest.call('POST', path, { mirror_topic_names: [topic] })) as {
+    data: AlterMirrorRow[]
+  }
+  return data[0]
+}
+
 async function replaceDisk(brokerId: number): Promise<void> {
   const broker = fixture.cluster.node(brokerId)
   await broker.stop()
@@ -126,6 +138,47 @@ test('nodes stay within their limit, and clients read the whole mirror [small-di
   await write('events', 10)
 })
 
+// Kafka finds no offset for a time if the first segment that is new enough lies below the log start offset, or was
+// emptied by compaction. Release 0.4.0 then skipped, or deleted, everything below the tail.
+test('retention keeps, and searches find, records behind a deleted or emptied segment', { skip }, async () => {
+  const { there, here, source, replica } = fixture
+  const small = { 'segment.bytes': '1048576' }
+  const configs = { 'replica.fetch.max.bytes': '32768', 'topic.config.sync.include': 'max.message.bytes' }
+  const own = await MirrorLink.create(nodes[0], 'own', {
+    bootstrap: source.bootstrap,
+    clusterId: source.clusterId,
+    configs,
+  })
+  const topics = ['trimmed', 'by-size', 'by-time']
+  const produce = (topic: string, count: number, keys: number) =>
+    there.produce(topic, { generate: { count, keys, valueBytes: 1000, random: true, seed: ++seed }, batch: 10 })
+  for (const topic of topics) await there.createTopic(topic)
+  await Promise.all([produce('trimmed', 4000, 40), produce('by-size', 4000, 40), produce('by-time', 1200, 1)])
+  await produce('by-time', 3000, 3000)
+  const week = { ...small, 'retention.ms': '604800000' }
+  await link.mirror('trimmed', small)
+  await own.mirror('by-size', { ...week, 'retention.bytes': '2500000' })
+  await own.mirror('by-time', { ...week, 'cleanup.policy': 'compact,delete', 'min.cleanable.dirty.ratio': '0.01' })
+  await there.deleteRecords('trimmed', { 0: 1500 })
+  const boundsOf = async (topic: string) => (await here.consume(topic))[0]
+  await eventually(async () => {
+    strictEqual((await boundsOf('trimmed'))?.start, 1500)
+    ok(((await boundsOf('by-size'))?.start ?? 0) > 1100)
+    for (const id of BROKERS)
+      ok((await dumpLog(replica(id), 'by-time')).length < (await dumpLog(there, 'by-time')).length - 90)
+  })
+  const times = [1, Date.now() - 86_400_000, Date.now() + 1000]
+  await eventually(async () => ok((await tailStartOf(nodes[0], 'trimmed-0')) > 3000))
+  deepStrictEqual(await here.offsetsForTimes('trimmed', 0, times), await there.offsetsForTimes('trimmed', 0, times))
+  // Retention has run again once it has followed these records.
+  await produce('by-size', 200, 40)
+  await eventually(async () => ok(((await boundsOf('by-size'))?.start ?? 0) > 1700))
+  ok(((await boundsOf('by-size'))?.records?.length ?? 0) >= 2400)
+  deepStrictEqual(await stateOf(here, 'by-time'), await stateOf(there, 'by-time'))
+  strictEqual((await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])).outcome, 'EQUAL')
+  for (const topic of topics) await here.deleteTopic(topic)
+})
+
 test('an empty broker rebuilds a compacted mirror through the tail [small-disk: joined]', { skip }, async () => {
   const { there, replica } = fixture
   const uncompacted = { 'min.compaction.lag.ms': '86400000' }
@@ -136,6 +189,7 @@ test('an empty broker rebuilds a compacted mirror through the tail [small-disk: 
   await mirror('state', { configs: Object.entries(eager).map(([name, value]) => ({ name, value })) })
   await mirror('single', { replication_factor: 1 })
   await Promise.all(['state', 'single'].map(topic => waitUntilInSync(sides(), topic)))
+  await link.must('pause', ['single'])
   await write('state', 3)
   const lost = (await placed('single'))?.replicas.find(id => id < 1000) ?? 0
   const batches = (await dumpLog(there, 'state')).length
@@ -146,22 +200,62 @@ test('an empty broker rebuilds a compacted mirror through the tail [small-disk: 
   deepStrictEqual(await dumpLog(replica(lost), 'events'), await dumpLog(there, 'events'))
 })
 
-test('records that no broker has any more are an incident, and a failover keeps the rest', { skip }, async () => {
+test('if the brokers have lost everything, a failover keeps the tail', { skip }, async () => {
   const { there, here } = fixture
-  const loss = /no replica has offsets 0 to (\d+) of single-0 any more\. Delete the mirror and create it again/
-  const [, last] = await eventually(async () => {
-    const described = await link.describe('single')
-    strictEqual(described.health, 'UNHEALTHY')
-    return loss.exec(JSON.stringify(described.health_reasons)) ?? Promise.reject(new Error(JSON.stringify(described)))
+  const loss = /the stopped topic starts at offset (\d+), and loses the \1 offsets before it/
+  const [, start] = await eventually(async () => {
+    const preview = JSON.stringify(await previewFailover('single'))
+    return loss.exec(preview) ?? Promise.reject(new Error(preview))
   })
-  await eventually(async () => ok((await link.history('single')).some(({ event }) => event === 'lost_replicas')))
   // The response does not wait for the broker, which must first copy the tail and join the ISR.
   await nodes[0].rest.call('POST', `/links/${link.name}/mirrors:failover`, { mirror_topic_names: ['single'] })
   await link.waitForStatus('single', 'STOPPED')
-  const from = Number(last) + 1
+  const from = Number(start)
   const [kept, all] = await Promise.all([here.consume('single'), there.consume('single', { from })])
   deepStrictEqual([kept[0]?.start, kept[0]?.records], [from, all[0]?.records])
   match(JSON.stringify(await link.history('single')), new RegExp(`the stopped topic starts at offset ${from}`))
+})
+
+// Release 0.4.0 never recovered, and its failover gave up the brokers' history to keep the tail.
+test('brokers that have lost dropped records get them from the source, or a failover keeps their history', {
+  skip,
+}, async () => {
+  const { there, here, cluster, replica } = fixture
+  const topics = ['refetched', 'rescued']
+  const writeBoth = async (rounds: number) => {
+    await Promise.all(topics.map(topic => write(topic, rounds)))
+    for (const topic of topics) await assertEqualTopics({ ...sides(), replicas: BROKERS.map(replica) }, topic)
+  }
+  for (const topic of topics) await there.createTopic(topic).then(() => mirror(topic))
+  await writeBoth(2)
+  const [{ highWatermark: flushedEnd = 0 } = {}] = (await there.describe('rescued')).partitions
+  const history = await stateOf(there, 'rescued')
+  const segments = topics.flatMap(topic =>
+    BROKERS.map(id => join(cluster.node(id).dataDirectory, `${topic}-0`, `${'0'.repeat(20)}.log`)),
+  )
+  const flushed = await Promise.all(segments.map(async path => ({ path, size: (await stat(path)).size })))
+  await writeBoth(4)
+  for (const node of nodes) ok((await tailStartOf(node, 'rescued-0')) > flushedEnd)
+  await link.must('pause', ['rescued'])
+  await Promise.all(BROKERS.map(id => cluster.node(id).kill()))
+  for (const { path, size } of flushed) await truncate(path, size)
+  await Promise.all(BROKERS.map(id => cluster.node(id).start()))
+
+  await eventually(() => assertEqualTopics({ ...sides(), replicas: BROKERS.map(replica) }, 'refetched'))
+  await isInSync('refetched')
+  ok((await link.history('refetched')).some(({ event }) => event === 'lost_replicas'))
+
+  const loss = new RegExp(`the stopped topic ends at offset ${flushedEnd}, and loses the ${2 * flushedEnd} newest`)
+  await eventually(async () => {
+    const preview = await previewFailover('rescued')
+    match(String(preview?.warnings), loss)
+    strictEqual(preview?.partitions?.[0]?.stop_offset, flushedEnd)
+  })
+  await link.tryAlter('failover', ['rescued'])
+  await link.waitForStatus('rescued', 'STOPPED')
+  match(String((await link.history('rescued')).findLast(({ event }) => event === 'failover')?.reason), loss)
+  strictEqual((await here.consume('rescued'))[0]?.start, 0)
+  deepStrictEqual(await stateOf(here, 'rescued'), history)
 })
 
 test('a higher replication factor copies the whole mirror to the new brokers', { skip }, async () => {

@@ -57,7 +57,9 @@ export class PartitionWatch {
     const nowMs = clock.monotonicMs()
     const passedMs = Math.min(nowMs - this.#checkedAtMs, checkMsMax)
     this.#checkedAtMs = nowMs
-    const { logEndOffset: logEnd, fillingTo } = metrics.logState() ?? {}
+    const { logEndOffset: logEnd, fillingTo, lostRange } = metrics.logState() ?? {}
+    // The log goes back to the brokers at the next response, and an idle partition gets one only after a restart.
+    if (lostRange) pipeline.restart()
     const hasMoved = logEnd !== this.#logEnd
     // Only a recurring error explains the lack of progress. After a single one, the fetcher may have lost the
     // partition.

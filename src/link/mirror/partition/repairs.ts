@@ -5,6 +5,7 @@
  */
 
 import type { TruncationEvidence } from '../../../core/evidence.ts'
+import { evidenceToTruncate, type LostRange, lossText } from '../../../core/lost-range.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { MirrorLog } from '../../ports/index.ts'
 import { type BothCopies, endOfBatchesBelow, queryBounds } from './compare-batches.ts'
@@ -108,6 +109,16 @@ export async function truncateToSource(
       : '; the truncation offset could not be verified, because the source has deleted the earlier records')
   await truncateReported(parts, offset, { reason: 'source_divergence', sharedEnd: offset, policy }, truncated)
   return { truncated }
+}
+
+/** Truncates the mirror to the end of the Kafka brokers' logs. The caller knows that the source has the rest. */
+export async function truncateToBrokers(
+  { truncate, ledger, report }: Omit<TruncationParts, 'policy'>,
+  lost: LostRange,
+): Promise<void> {
+  await report('lost_replicas', `${lossText(lost)}. The mirror fetches everything from offset ${lost.from} on again`)
+  await truncate(lost.from, evidenceToTruncate(lost))
+  await ledger.truncateTo(lost.from)
 }
 
 export async function truncateReported(

@@ -1,13 +1,14 @@
 /** Failover: makes a mirror writable at once, with the records that it has. The reconciler resumes it after a crash. */
 
 import { messageOf } from '../../../core/errors.ts'
+import { keepsHistory, stopLossText } from '../../../core/lost-range.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import type { Phase, Phases } from '../../../core/phases.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
-import { MirrorLogConflict } from '../../ports/index.ts'
+import { type FinalLog, MirrorLogConflict } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import {
@@ -181,16 +182,23 @@ async function previewLogs(
   { recovery }: FailoverOptions,
 ): Promise<ActionResult> {
   try {
-    const { logs, warnings } = await context.destination.handOver.previewLogs(
+    const { logs: present, warnings } = await context.destination.handOver.previewLogs(
       record.topicId,
       ownPartitions(context, record),
       forwardingKeyOf(record),
     )
+    const logs = present.map(final => ({ ...final, mirroredEnd: brokersEndOf(final) ?? final.mirroredEnd }))
     const points = await stopPointsOf(context, record, logs, { recovery, isPreview: true })
     const endOffsets: number[] = []
-    for (const [index, { partition, log, markers }] of logs.entries())
-      endOffsets[partition] = Math.max(points[index]?.stopOffset ?? 0, log.state().logEndOffset) + markers
-    return { ...resultOf(points, endOffsets), warnings }
+    const losses: string[] = []
+    for (const [index, final] of logs.entries()) {
+      const { partition, log, markers } = final
+      const state = log.state()
+      const end = brokersEndOf(final) ?? Math.max(points[index]?.stopOffset ?? 0, state.logEndOffset)
+      endOffsets[partition] = end + markers
+      if (state.lostRange) losses.push(`partition ${partition}: ${stopLossText(state.lostRange, state)}`)
+    }
+    return { ...resultOf(points, endOffsets), warnings: [...losses, ...warnings] }
   } catch (error) {
     if (!(error instanceof NodeUnreachable)) throw error
     const warning =
@@ -198,6 +206,12 @@ async function previewLogs(
       `The failover takes over that node's partitions, with the records that the Kafka brokers have.`
     return { ...mirrorPositions(context, record), warnings: [warning] }
   }
+}
+
+/** Undefined unless a failover would truncate the log to what the Kafka brokers have. */
+function brokersEndOf({ log }: FinalLog): number | undefined {
+  const state = log.state()
+  return state.lostRange && keepsHistory(state.lostRange, state) ? state.lostRange.from : undefined
 }
 
 /** Records `stopping` before the stop has any effect. The mirror is then never fetched again, even after a crash. */

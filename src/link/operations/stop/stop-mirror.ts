@@ -131,7 +131,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
   const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
 
-  const warnings = [...prepared.warnings, ...ofGroups]
+  const warnings = [...lossesOf(context.changes.current(id)), ...prepared.warnings, ...ofGroups]
   const taken = startOffsets.length - partitions.length
   if (taken > 0)
     warnings.push(
@@ -154,6 +154,12 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   )
   return handOver
 }
+
+/** What the stop has given up because the Kafka brokers had lost records. */
+const lossesOf = ({ history, stopping }: MirrorRecord): string[] =>
+  history.flatMap(({ event, reason, timeMs }) =>
+    event === 'lost_replicas' && timeMs >= (stopping?.sinceMs ?? 0) ? reason : [],
+  )
 
 /** Waits for writes that the link's syncs, or an earlier link coordinator, began before the stop was recorded. */
 async function awaitWritesInFlight(
@@ -191,12 +197,21 @@ function overlaps(stopPoints: readonly StopPointRecord[]): string {
   return ids.length === 0 ? '' : `; producers on both clusters may use the same id (${ids.slice(0, 20).join(', ')})`
 }
 
-/** Stop points recorded before a crash are kept. Nothing was mirrored since, but the log may have gained markers. */
+/**
+ * Stop points recorded before a crash are kept. Nothing was mirrored since, but the log may have gained markers. Only a
+ * log that has gone back to the Kafka brokers gets a new one.
+ */
 async function recordStopPoints(context: StopContext, id: MirrorId, logs: readonly FinalLog[]): Promise<void> {
   const current = context.changes.current(id)
   const { action, recovery } = current.stopping ?? {}
   const stopPoints = await stopPointsOf(context, current, logs, action === 'failover' ? { recovery } : undefined)
-  await context.changes.update(id, record => (record.stopPoints.length > 0 ? record : { ...record, stopPoints }))
+  await context.changes.update(id, record => {
+    if (record.stopPoints.length === 0) return { ...record, stopPoints }
+    const lowered = record.stopPoints.map(
+      kept => stopPoints.find(now => now.partition === kept.partition && now.stopOffset < kept.stopOffset) ?? kept,
+    )
+    return lowered.every(point => record.stopPoints.includes(point)) ? record : { ...record, stopPoints: lowered }
+  })
 }
 
 /** What a stop at this moment would record, in the order of `logs`. */

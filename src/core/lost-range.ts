@@ -1,0 +1,45 @@
+/** Offsets of a partition that its leading node has dropped, and that all Kafka brokers have lost. */
+import type { StartEvidence, TruncationEvidence } from './evidence.ts'
+
+/** The log cannot keep both the brokers' records below `from` and the node's from `to` on. It travels as JSON. */
+export interface LostRange {
+  readonly from: number
+  readonly to: number
+  /** The id and the log end offset of every Kafka replica. */
+  readonly brokerEnds: readonly (readonly [number, number])[]
+}
+
+interface LogBounds {
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+}
+
+/** A stop keeps the history and loses the newest records, unless the brokers have no record at all. */
+export const keepsHistory = ({ from }: LostRange, { logStartOffset }: LogBounds): boolean => from > logStartOffset
+
+export const lossText = ({ from, to }: LostRange): string => `the Kafka brokers have lost offsets ${from} to ${to - 1}`
+
+/** What a stop keeps, and what it loses. */
+export function stopLossText(lost: LostRange, log: LogBounds): string {
+  const { from, to } = lost
+  return keepsHistory(lost, log)
+    ? `${lossText(lost)}, so the stopped topic ends at offset ${from}, and loses the ${log.logEndOffset - from} ` +
+        'newest offsets that were mirrored. The recovery point does not allow for that'
+    : `${lossText(lost)}, so the stopped topic starts at offset ${to}, and loses the ${to - from} offsets before it`
+}
+
+export const evidenceToTruncate = (lost: LostRange): TruncationEvidence => ({
+  reason: 'brokers_log_end',
+  ...reportsOf(lost),
+})
+
+export const evidenceToSkip = (lost: LostRange): StartEvidence => ({
+  reason: 'lost_range',
+  localStartOffset: lost.to,
+  ...reportsOf(lost),
+})
+
+const reportsOf = ({ brokerEnds }: LostRange) => ({
+  brokers: brokerEnds.map(([id]) => id),
+  reportedEnds: new Map(brokerEnds),
+})
