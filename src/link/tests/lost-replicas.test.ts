@@ -6,6 +6,7 @@ import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/eng
 /** The brokers end at offsets 10 and 0, and the node has offsets 20 to 39. */
 async function afterLoss() {
   const fixture = new EngineFixture({ canTruncate: true })
+  fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
   await fixture.start()
   const source = fixture.source.addTopic('orders', 1).partitions[0]
   const ownRetention = linkRequest('west', { 'topic.config.sync.include': 'delete.retention.ms' })
@@ -55,5 +56,22 @@ test('the dry run of a failover counts the newest records that it would lose', a
   match(preview, /"endOffset":10,"stopOffset":10,"lastKnownLag":30/)
   match(preview, /ends at offset 10, and loses the 30 newest offsets/)
   equal(log.logEndOffset, 40)
+  await fixture.engine.stop()
+})
+
+test('a failover whose brokers lose records after its handover was recorded begins again', async () => {
+  const { fixture, log } = await afterLoss()
+  const { lostRange } = log
+  log.lostRange = undefined
+  const failOver = () =>
+    fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+  fixture.process.failNext('hand over', new Error('no Kafka broker is in sync'))
+  match(JSON.stringify(await failOver()), /no Kafka broker is in sync/)
+  await fixture.settle()
+  // The fake's next reclaim truncates to `foreignFrom`, as a node's does to the end of its brokers.
+  Object.assign(log, { lostRange, foreignFrom: 10 })
+  fixture.process.failNext('hand over', undefined)
+  match(JSON.stringify(await failOver()), /"endOffset":10,"stopOffset":10,"lastKnownLag":30/)
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
   await fixture.engine.stop()
 })

@@ -54,8 +54,10 @@ type TopicMirrorId = Required<MirrorId>
 
 /** Runs the steps from `stopping` (durable) to STOPPED (durable). All mirrors of the set belong to one link. */
 export async function stopMirror(context: StopContext, mirror: MirrorId, phase: StopPhase): Promise<StopReport> {
-  const { topicId, stopping: begun } = context.changes.current(mirror)
-  const id = { ...mirror, topicId }
+  const id = { ...mirror, topicId: context.changes.current(mirror).topicId }
+  const { topicId } = id
+  if (context.changes.current(id).stopping?.handOver) await withdrawLostHandOver(context, id)
+  const begun = context.changes.current(id).stopping
   // This is known only until the handover is recorded.
   const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
   // Never repeat the preparation once the handover is recorded: clients may have written to the log since.
@@ -95,6 +97,29 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   if (!record) throw new TypeError('a stop leads to STOPPED')
   context.logger.info('mirror topic stopped', { topic: id.mirrorTopic, stopPoints: record.stopPoints.length })
   return { record, endOffsets, warnings, ...retention }
+}
+
+/**
+ * Kafka brokers that lose records after the handover was recorded can never reach its end offsets. The stop then begins
+ * again, but only while the whole topic is fenced, so that no client can have written to it.
+ */
+async function withdrawLostHandOver(context: StopContext, id: TopicMirrorId): Promise<void> {
+  const { destination, changes } = context
+  const record = changes.current(id)
+  const partitions = ownPartitions(context, record)
+  const isFenced = destination.fence?.forwarding?.hasSizeLimit(id.mirrorTopic) === true
+  if (!isFenced || partitions.length < record.startOffsets.length) return
+  const isLost = await mapAll(partitions, partition =>
+    destination.openLog(id.topicId, partition).then(
+      log => log.state().lostRange !== undefined,
+      // The handover reports a leader that does not respond.
+      () => false,
+    ),
+  )
+  if (isLost.includes(true))
+    await changes.update(id, now =>
+      now.stopping ? { ...now, stopping: { ...now.stopping, handOver: undefined } } : now,
+    )
 }
 
 /** Runs the steps that need the log to be fenced, then durably records the handover so that they never run again. */
