@@ -22,12 +22,15 @@ export const uninstall: CommandAction<Options> = (context, _args, options) =>
       await confirm(context, options.force, async () => ['This removes:', ...items, 'Continue?'].join('\n'))
       await removeTraces(cluster, traces)
     }
-    const { nodes, groups, topics, acls, otherAcls } = traces
+    const { nodes, groups, topics, acls, otherAcls, otherNames } = traces
     const heading = dryRun ? '[DRY RUN] This would remove:' : 'Removed:'
     printReport(context, {
       lines: items.length === 0 ? ['There is nothing of Lockstep to remove.'] : [heading, ...items],
       data: { dry_run: dryRun, node_ids: nodes, groups, acls: acls.map(formatAcl), topics },
-      warnings: otherAcls.length === 0 ? [] : [keptText(otherAcls)],
+      warnings: [
+        ...(otherAcls.length === 0 ? [] : [keptText(otherAcls)]),
+        ...(otherNames.length === 0 ? [] : [`Kept ${listed(otherNames)}, which the nodes did not create.`]),
+      ],
     })
   })
 

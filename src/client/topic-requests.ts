@@ -1,4 +1,6 @@
 /** Requests that create, configure and delete topics. The caller reads the error code of each result. */
+
+import { checkRemoval, type RemovalEvidence } from '../core/evidence.ts'
 import { CreateTopicsApi, type CreateTopicsResponse } from '../protocol/messages/19-create-topics.ts'
 import { DeleteTopicsApi, type DeleteTopicsResponse } from '../protocol/messages/20-delete-topics.ts'
 import {
@@ -68,8 +70,10 @@ export async function alterTopicConfigs(
 export async function deleteTopics(
   connection: Connection,
   topicNames: readonly string[],
+  evidence: RemovalEvidence<string>,
   { timeoutMs = CONTROLLER_TIMEOUT_MS, signal }: Omit<Options, 'validateOnly'>,
 ): Promise<DeleteTopicsResponse['responses']> {
+  checkRemoval('topic', topicNames, evidence)
   const version = connection.versionFor(DeleteTopicsApi.key, { min: 1, max: 5 })
   const request = { topics: [], topicNames, timeoutMs }
   return (await connection.send(DeleteTopicsApi, request, { version, signal })).response.responses

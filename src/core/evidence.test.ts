@@ -1,10 +1,13 @@
 /** What each kind of evidence permits, and that an unknown value permits nothing. */
-import { deepStrictEqual, throws } from 'node:assert/strict'
+import { deepStrictEqual, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  checkGrant,
+  checkRemoval,
   checkReplicaRemoval,
   checkStart,
   checkTruncation,
+  coveredBy,
   type DropEvidence,
   MissingEvidence,
   type StartEvidence,
@@ -100,4 +103,27 @@ test('a replica goes with its own topic, or by an assignment that names other br
     () => checkReplicaRemoval(replica, { reason: 'topic_deleted', deletedTopicId: 'b' }),
     /refused to delete the log of orders-0, because the evidence does not permit it: .*"deletedTopicId":"b"/,
   )
+})
+
+test('a resource is deleted only if the evidence names it exactly', () => {
+  const acl = { resourceType: 2, patternType: 3, resourceName: 'orders', principal: 'User:a', host: '*' }
+  const [read, write] = [3, 4].map(operation => ({ ...acl, operation, permissionType: 3 }))
+  ok(read && write)
+  checkRemoval('ACL', [read], { reason: 'ownership_record', recorded: [{ ...read }] })
+  throws(() => checkRemoval('ACL', [read, write], { reason: 'ownership_record', recorded: [read] }), MissingEvidence)
+  throws(() => checkRemoval('file', ['grants.sh'], { reason: 'ownership_record', recorded: [] }), /the file grants.sh/)
+  throws(() => checkRemoval('topic', ['a', 'b'], { reason: 'operator_request', requested: ['a'] }), /the topic b/)
+  deepStrictEqual(coveredBy(['own', 'own-copy'], { reason: 'reserved_name', pattern: /^own$/ }), ['own'])
+})
+
+test('an unknown default access permits no first ACL', () => {
+  const unknown = { hasAcl: false, allowsIfNoAcl: undefined, keepsAccess: false }
+  deepStrictEqual(
+    [{}, { allowsIfNoAcl: true }, { allowsIfNoAcl: false }, { hasAcl: true }, { keepsAccess: true }].map(known =>
+      permits(() => checkGrant('orders', { ...unknown, ...known })),
+    ),
+    [false, false, true, true, true],
+  )
+  checkGrant('orders', { deniedOperations: ['READ'] })
+  throws(() => checkGrant('orders', { deniedOperations: [] }), /refused to create the first ACL on orders/)
 })

@@ -70,6 +70,37 @@ export type ReplicaEvidence =
 
 export type RecordEvidence = StartEvidence | TruncationEvidence | DropEvidence | ReplicaEvidence
 
+interface Acl {
+  readonly resourceType: number
+  readonly patternType: number
+  readonly resourceName: string
+  readonly principal: string
+  readonly host: string
+  readonly operation: number
+  readonly permissionType: number
+}
+
+/** Permits deleting topics, groups, subjects or files by their names, or ACLs. */
+export type RemovalEvidence<Item extends string | Acl> =
+  /** What Lockstep has recorded as its own, or has created in this process. */
+  | { readonly reason: 'ownership_record'; readonly recorded: readonly Item[] }
+  /** The whole form of the names that Lockstep gives to its own resources. */
+  | { readonly reason: 'reserved_name'; readonly pattern: RegExp }
+  | { readonly reason: 'operator_request'; readonly requested: readonly Item[] }
+
+/** Permits an ACL on a resource. With `allow.everyone.if.no.acl.found`, the first one locks out every other client. */
+export type GrantEvidence =
+  /** The operations that the cluster has denied on the whole resource. A denial proves that it is closed. */
+  | { readonly deniedOperations: readonly string[] }
+  | {
+      /** True if an ACL that was read covers every name of the resource. */
+      readonly hasAcl: boolean
+      /** What the operator has stated or a probe has proved. Undefined if it is unknown. */
+      readonly allowsIfNoAcl: boolean | undefined
+      /** True if an ALLOW for every principal is created first. */
+      readonly keepsAccess: boolean
+    }
+
 /** A caller has asked for more than its evidence permits. Nothing was removed. */
 export class MissingEvidence extends Error {
   constructor(step: string, evidence: object) {
@@ -102,6 +133,42 @@ export function checkReplicaRemoval(
       ? evidence.deletedTopicId === topicId
       : evidence.replicas.length > 0 && !evidence.replicas.includes(brokerId)
   if (!isPermitted) throw new MissingEvidence(`delete the log of ${name}`, evidence)
+}
+
+/** Throws MissingEvidence unless the evidence names every item. */
+export function checkRemoval<Item extends string | Acl>(
+  kind: 'topic' | 'group' | 'subject' | 'file' | 'ACL',
+  items: readonly Item[],
+  evidence: RemovalEvidence<Item>,
+): void {
+  if (items.length === 0) return
+  const covered = new Set(coveredBy(items, evidence))
+  const foreign = items.find(item => !covered.has(item))
+  if (foreign !== undefined)
+    throw new MissingEvidence(`delete the ${kind} ${keyOf(foreign)}`, { reason: evidence.reason })
+}
+
+/** Those of the items that may be deleted. */
+export function coveredBy<Item extends string | Acl>(items: readonly Item[], evidence: RemovalEvidence<Item>): Item[] {
+  if (evidence.reason === 'reserved_name')
+    return items.filter(item => evidence.pattern.test(typeof item === 'string' ? item : item.resourceName))
+  const named = new Set((evidence.reason === 'ownership_record' ? evidence.recorded : evidence.requested).map(keyOf))
+  return items.filter(item => named.has(keyOf(item)))
+}
+
+/** Throws MissingEvidence if an ACL on the resource could lock out clients that it does not name. */
+export function checkGrant(resource: string, evidence: GrantEvidence): void {
+  const isPermitted =
+    'deniedOperations' in evidence
+      ? evidence.deniedOperations.length > 0
+      : evidence.hasAcl || evidence.allowsIfNoAcl === false || evidence.keepsAccess
+  if (!isPermitted) throw new MissingEvidence(`create the first ACL on ${resource}`, evidence)
+}
+
+function keyOf(item: string | Acl): string {
+  if (typeof item === 'string') return item
+  const { resourceType, patternType, resourceName, principal, host, operation, permissionType } = item
+  return JSON.stringify([resourceType, patternType, resourceName, principal, host, operation, permissionType])
 }
 
 /** Kafka reports an unknown offset, timestamp or limit as -1, so a negative value is never a fact. */

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { bytesAtRisk } from '../core/retention-limits.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
-import { denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
+import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
 import { aclKey } from '../metadata/acl.ts'
 import type { HostTopic } from './host-cluster.ts'
 import { collides, highestIssuedId } from './producer-collisions.ts'
@@ -138,4 +138,12 @@ test('a mirror that is still on the nodes is released, although the operator has
   deepEqual([released?.acls, released?.replicas], [[denyWrite('orders')], [[2, 1]]])
   equal(released?.configs.has('max.message.bytes'), false)
   equal(plan({ ...facts, nodeIds: [1002] }), undefined)
+})
+
+test("without the mirror's record, an ALLOW for everyone may be the only access to the topic, and stays", () => {
+  const acls = new Set([denyWrite('orders'), allowAll('orders')].map(aclKey))
+  deepEqual(plan({ acls })?.acls, [denyWrite('orders'), allowAll('orders')])
+  const unknown = plan({ acls, mirror: undefined })
+  deepEqual(unknown?.acls, [denyWrite('orders')])
+  match(String(unknown?.warnings), /keeps its ALLOW ALL/)
 })

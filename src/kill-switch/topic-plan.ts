@@ -55,7 +55,8 @@ export function planTopic(facts: TopicFacts): TopicPlan | undefined {
   if (!mirror && ![...fenceConfigs].every(([key, value]) => facts.configs.get(key) === value))
     throw new Error('it is not a mirror topic')
   const entries = { deny: denyWrite(topic.name), allow: allowAll(topic.name) }
-  const ours = (['deny', 'allow'] as const).filter(
+  // Only the record shows whose the ALLOW is, and deleting an operator's would lock every client out.
+  const ours = (mirror ? (['deny', 'allow'] as const) : (['deny'] as const)).filter(
     name => facts.acls.has(aclKey(entries[name])) && !kept.includes(name),
   )
   // The kill switch deletes the ACLs before the size limit, so only a node's interrupted release leaves them without it.
@@ -137,6 +138,8 @@ function warningsOf({ topic: { name }, mirror, configs, acls }: TopicFacts, inSy
     warnings.push(
       `The DENY WRITE for User:* on "${name}" is taken for the fence's. Create it again if it was yours too.`,
     )
+  if (!mirror && acls.has(aclKey(allowAll(name))))
+    warnings.push(`"${name}" keeps its ALLOW ALL for User:*. Delete it with kafka-acls.sh unless you have created it.`)
   if (!mirror && [...forwardingConfigs].every(([key, value]) => configs.get(key) === value))
     warnings.push(`"${name}" keeps compression.type=gzip. Delete that config if its link forwarded produce requests.`)
   const minIsr = Number(configs.get('min.insync.replicas'))

@@ -4,8 +4,10 @@
  */
 import { exactFilter } from '../client/acl-requests.ts'
 import { messageOf } from '../core/errors.ts'
+import { checkRemoval, type RemovalEvidence } from '../core/evidence.ts'
 import { type ConfigChanges, isConfigRefusal } from '../destination/accepted-configs.ts'
 import { type ConfigTarget, changeConfigs } from '../destination/config-changes.ts'
+import { allowAll, denyWrite } from '../destination/joined/fence-values.ts'
 import type { DesiredState } from '../link/state/desired-state.ts'
 import { type AclEntry, AclPermission } from '../metadata/acl.ts'
 import type { ApiError } from '../metadata/api-error.ts'
@@ -38,8 +40,12 @@ export async function unfenceTopic(cluster: HostCluster, state: DesiredState, pl
   const warnings = await clampGroupOffsets(cluster, state, plan)
   if (String(plan.replicas) !== String(plan.inSync))
     await cluster.retrying(() => reassign(cluster, name, plan.replicas))
+  const ofFence = {
+    reason: 'ownership_record',
+    recorded: [denyWrite(name), ...(plan.mirror ? [allowAll(name)] : [])],
+  } as const
   // The ACLs go first. A later run or a node takes those of a topic without the size limit for its users'.
-  for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl))
+  for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl, ofFence))
   return [...warnings, ...(await cluster.retrying(() => restoreConfigs(cluster, plan)))]
 }
 
@@ -136,7 +142,8 @@ async function clampGroupOffsets(
   return warnings
 }
 
-async function deleteAcl(cluster: HostCluster, acl: AclEntry): Promise<void> {
+async function deleteAcl(cluster: HostCluster, acl: AclEntry, evidence: RemovalEvidence<AclEntry>): Promise<void> {
+  checkRemoval('ACL', [acl], evidence)
   const { filterResults } = await cluster.send('any', DeleteAclsApi, { filters: [exactFilter(acl)] })
   for (const result of filterResults.flatMap(ofFilter => [ofFilter, ...ofFilter.matchingAcls]))
     checkResult(result, 'delete an ACL of the write fence')

@@ -9,7 +9,7 @@ import { versioned } from '../link/state/records/keyed-record.ts'
 import { coordinatorStateRecord, decodeStateRecord, tombstone } from '../link/state/records/record-codec.ts'
 import { encodeStateKey, linkKey } from '../link/state/records/state-key.ts'
 import { ErrorCode } from '../protocol/errors.ts'
-import { findTraces, requireNoLinks } from './uninstall.ts'
+import { findTraces, removeTraces, requireNoLinks } from './uninstall.ts'
 
 function check(...records: StateRecord[]): void {
   const state = new DesiredState()
@@ -58,4 +58,26 @@ test('topics that ACLs hide are unknown, and a stopped Kafka broker is not taken
     [1001, 3, 1, 2],
   ])
     await rejects(findTraces(clusterWith(replicas)), /broker 3 is not running/)
+})
+
+test("a user's topic or group with Lockstep's prefix is not a trace", async () => {
+  const own = ['__lockstep_check_0123456789ab_state', '__lockstep_client_status', '__lockstep_status']
+  const traces = await findTraces(
+    Object.assign(clusterWith([]), {
+      topics: async () => [...own, '__lockstep_state_backup'].map(name => ({ name, partitions: [] })),
+      groups: async () => ['__lockstep_nodes', '__lockstep_monitor'],
+    }),
+  )
+  deepEqual(
+    [traces.topics, traces.groups, traces.otherNames],
+    [own, ['__lockstep_nodes'], ['__lockstep_state_backup', '__lockstep_monitor']],
+  )
+})
+
+test('nothing is removed if a node has started while the operator read the prompt', async () => {
+  const cluster = clusterWith([1001, 1, 2])
+  const traces = await findTraces(cluster)
+  const configs = async (id: number) => new Map(id === 1001 ? [['link', 'INFO']] : [])
+  Object.assign(cluster, { brokerIds: [1, 2, 1001], configs })
+  await rejects(removeTraces(cluster, traces), /node 1001 is running. Stop all Lockstep nodes first/)
 })

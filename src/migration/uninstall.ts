@@ -1,6 +1,7 @@
 /** Removes what the nodes of joined mode or client mode keep in a Kafka cluster, once the last node has stopped. */
 import { type Acl, exactFilter } from '../client/acl-requests.ts'
 import { deleteTopics } from '../client/topic-requests.ts'
+import { checkRemoval, coveredBy } from '../core/evidence.ts'
 import { listed } from '../core/listed.ts'
 import { randomUuid, ZERO_UUID } from '../core/uuid.ts'
 import { isProbe } from '../destination/client/fence/default-access.ts'
@@ -29,28 +30,42 @@ export interface Traces {
   readonly topics: readonly string[]
   /** An operator's ACLs on Lockstep's resources. They stay. */
   readonly otherAcls: readonly Acl[]
+  /** The topics and groups with Lockstep's prefix whose names no node gives. They stay. */
+  readonly otherNames: readonly string[]
 }
 
 const OWN_PREFIX = '__lockstep_'
+/** The names that nodes give. A check that was killed leaves those with a random part. */
+const OWN_TOPICS = {
+  reason: 'reserved_name',
+  pattern: /^__lockstep_((client_)?(state|inbox)|(.+_)?status|check_[0-9a-f]{12}_[a-z]+)$/,
+} as const
+const OWN_GROUPS = { reason: 'reserved_name', pattern: /^__lockstep_(nodes|check_[0-9a-f]{12})$/ } as const
 const STOP_THEM = 'Stop all Lockstep nodes first.'
 
 /** Changes nothing. Rejects if a node runs, a link exists, or either is unknown. */
 export async function findTraces(cluster: HostCluster): Promise<Traces> {
   await requireAllTopicsVisible(cluster)
   const all = await cluster.topics()
-  const topics = all.map(({ name }) => name).filter(name => name.startsWith(OWN_PREFIX))
+  const names = all.map(({ name }) => name)
+  const topics = coveredBy(names, OWN_TOPICS)
   const nodes = topics.includes(stateTopicName) ? await joinedNodes(cluster) : []
   const grants = topics.includes(clientStateTopicName) ? await clientGrants(cluster) : []
-  const groups = await cluster.retrying(() => cluster.groups())
+  const groupIds = await cluster.retrying(() => cluster.groups())
+  const groups = coveredBy(groupIds, OWN_GROUPS)
   const acls = (await cluster.kafka.describeAcls()) ?? []
   const granted = new Set(grants.map(aclKey))
   const isOurs = (acl: Acl): boolean => granted.has(aclKey(acl)) || isProbe(acl)
   return {
     nodes,
-    groups: groups.filter(id => id.startsWith(OWN_PREFIX)),
+    groups,
     acls: acls.filter(isOurs),
     topics: topics.sort(),
     otherAcls: acls.filter(acl => !isOurs(acl) && acl.resourceName.startsWith('__lockstep')),
+    otherNames: [
+      ...names.filter(name => !topics.includes(name)),
+      ...groupIds.filter(id => !groups.includes(id)),
+    ].filter(name => name.startsWith(OWN_PREFIX)),
   }
 }
 
@@ -67,7 +82,9 @@ async function joinedNodes(cluster: HostCluster): Promise<number[]> {
   const all = await topicsWithoutRunningNodes(cluster, [], STOP_THEM)
   requireNoLinks(await cluster.retrying(() => fetchLinkState(cluster)))
   const replicasOf = ({ partitions }: HostTopic): number[] => partitions.flatMap(({ replicaNodes }) => replicaNodes)
-  const { own = [], others = [] } = Object.groupBy(all, ({ name }) => (name.startsWith(OWN_PREFIX) ? 'own' : 'others'))
+  const { own = [], others = [] } = Object.groupBy(all, ({ name }) =>
+    OWN_TOPICS.pattern.test(name) ? 'own' : 'others',
+  )
   const stopped = [...new Set(own.flatMap(replicasOf))].filter(id => !cluster.brokerIds.includes(id))
   for (const id of stopped) {
     const held = others.filter(topic => replicasOf(topic).includes(id)).map(({ name }) => name)
@@ -113,7 +130,14 @@ export function requireNoLinks(state: DesiredState): void {
 }
 
 /** The state topics go last, so that a repeated run finds whatever is left. */
-export async function removeTraces(cluster: HostCluster, { nodes, groups, acls, topics }: Traces): Promise<void> {
+export async function removeTraces(cluster: HostCluster, confirmed: Traces): Promise<void> {
+  // A node may have started, and a link may have been created, while the operator was reading the list.
+  const found = await findTraces(cluster)
+  const { groups, topics } = confirmed
+  const nodes = confirmed.nodes.filter(id => found.nodes.includes(id))
+  const ownAcls = { reason: 'ownership_record', recorded: found.acls } as const
+  const acls = coveredBy(confirmed.acls, ownAcls)
+  checkRemoval('group', groups, OWN_GROUPS)
   const isState = (name: string): boolean => name === stateTopicName || name === clientStateTopicName
   const step = <T extends { errorCode: number }>(action: string, absent: number, send: () => Promise<readonly T[]>) =>
     cluster.retrying(async () => {
@@ -136,7 +160,7 @@ export async function removeTraces(cluster: HostCluster, { nodes, groups, acls, 
     if (names.length > 0)
       await step(`delete ${listed(names)}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () =>
         checkCall(
-          cluster.kafka.pool.sendToAny(connection => deleteTopics(connection, names, {})),
+          cluster.kafka.pool.sendToAny(connection => deleteTopics(connection, names, OWN_TOPICS, {})),
           'delete topics',
         ),
       )

@@ -6,6 +6,7 @@
  * schema with a much higher id, so it needs no state in Lockstep and also protects a failover from a dead source.
  */
 import { randomUUID } from 'node:crypto'
+import { checkRemoval } from '../core/evidence.ts'
 import { SchemaSyncError } from '../link/ports/index.ts'
 import type { Entry } from './catalog.ts'
 import type { SchemaVersion } from './registry-client.ts'
@@ -146,6 +147,7 @@ const idsIgnored = (evidence: string): SchemaSyncError =>
   )
 
 async function remove({ destination: { client } }: RegistryPair, subject: string): Promise<void> {
+  checkRemoval('subject', [nameOf(subject)], { reason: 'reserved_name', pattern: new RegExp(`^${OWN_PREFIX}`) })
   try {
     await client.purge(subject)
   } finally {

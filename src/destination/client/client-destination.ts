@@ -207,7 +207,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     createPartitions: (topicId, count) => admin.grow(topicId, count),
     alterTopicConfigs: async (topicId, changes) => await cache.configs.alter(cache.requireTopic(topicId), changes),
     createAcls: acls => fence.acls.create(acls),
-    deleteAcls: acls => fence.acls.delete(acls),
+    deleteAcls: acls => fence.acls.deleteAcls(acls),
     finishCalls: calls,
     poll: () => cache.poll(),
     async close() {

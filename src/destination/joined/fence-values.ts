@@ -105,12 +105,11 @@ export function missingAcls(image: MetadataImage, topic: string, security: Clust
   return wanted.filter(acl => !present.has(aclKey(acl)))
 }
 
-/** The topic's fence ACLs in deletion order. The DENY entry goes first, because alone it would lock consumers out. */
+/** The topic's entries that equal a fence's, in deletion order. The DENY entry goes first, because alone it would lock consumers out. */
 export function fenceAclsOf(image: MetadataImage, topic: string, security: ClusterSecurity | undefined): AclEntry[] {
   if (!security) return []
   const present = new Set(aclsAbout(image, topic).map(aclKey))
-  const ours = security.allowsIfNoAcl ? [denyWrite(topic), allowAll(topic)] : [denyWrite(topic)]
-  return ours.filter(acl => present.has(aclKey(acl)))
+  return [denyWrite(topic), allowAll(topic)].filter(acl => present.has(aclKey(acl)))
 }
 
 /** The ALLOW entries of fences that `missingAcls` would no longer create, because the topic has other ACLs. */
@@ -123,5 +122,5 @@ export function obsoleteAllows(image: MetadataImage, security: ClusterSecurity |
     .map(allowAll)
 }
 
-const aclsAbout = (image: MetadataImage, topic: string): AclImage[] =>
+export const aclsAbout = (image: MetadataImage, topic: string): AclImage[] =>
   [...image.aclIndex.covering(AclResource.TOPIC, topic)].flatMap(({ byPrincipal }) => [...byPrincipal.values()].flat())

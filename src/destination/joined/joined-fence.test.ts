@@ -13,7 +13,7 @@ import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-
 import { wholeImageDelta } from '../../metadata/metadata-delta.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
-import { type ClusterSecurity, denyWrite } from './fence-values.ts'
+import { allowAll, type ClusterSecurity, denyWrite } from './fence-values.ts'
 import { JoinedFence } from './joined-fence.ts'
 
 const orders = fakeId('orders')
@@ -421,4 +421,14 @@ test('a release keeps the configs of a topic that is already released, and delet
   cluster.commands.length = 0
   await fence.handOver(request(fence))
   deepEqual(cluster.commands, ['delete DENY'])
+})
+
+// The mirror's record lacked the entry, so the kill switch deleted it, and locked out every client.
+test("where the fence has no ALLOW, an operator's is reported for the record, and never deleted", async () => {
+  const { cluster, fence } = fixture({ security: { allowsIfNoAcl: false } })
+  await cluster.controller.acls.createAcls([allowAll('orders')])
+  await fence.guard('orders')
+  deepEqual([fence.forwarding.presentAcls('orders'), fence.forwarding.lacksAllow()], [['deny', 'allow'], true])
+  await fence.unguard('orders', [])
+  deepEqual(fence.forwarding.presentAcls('orders'), ['allow'])
 })

@@ -2,6 +2,8 @@
  * The write fence of joined mode. A Kafka broker that becomes the leader of a mirror would accept client writes, so
  * topic configs and ACLs block them, even while no node runs. Must be subscribed to the controller.
  */
+
+import { checkGrant, coveredBy } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import {
   blockerText,
@@ -32,7 +34,10 @@ import { changeConfigs } from '../config-changes.ts'
 import { aclCreations, aclDeletions, type Command, configRequests, requireSuccess } from '../controller-batches.ts'
 import { type PlannedRelease, ReleaseValidator } from '../release-checks.ts'
 import {
+  aclsAbout,
+  allowAll,
   type ClusterSecurity,
+  denyWrite,
   fenceAclsOf,
   fenceConfigs,
   forwardingConfigs,
@@ -70,6 +75,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     overriddenConfigs: new Set(forwardingConfigs.keys()),
     risks: mirrors => forwardingRisks(this.#options.controller.image, mirrors),
     presentAcls: topic => fenceAclsOf(this.#options.controller.image, topic, this.#options.security).map(nameOf),
+    lacksAllow: () => this.#options.security?.allowsIfNoAcl === false,
     hasSizeLimit: topic => hasSizeLimit(this.#options.controller.image, topic),
   }
   readonly releases: ReleaseValidator
@@ -104,7 +110,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
 
   /** Creates the fence ACLs before the topic exists, so that clients can never write to it. */
   async guard(topic: string): Promise<void> {
-    await this.#createAcls(missingAcls(this.#options.controller.image, topic, this.#options.security))
+    await this.#createAcls(topic, missingAcls(this.#options.controller.image, topic, this.#options.security))
   }
 
   /** Undoes `guard` after the topic's creation has failed. */
@@ -120,7 +126,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     const configs = missingConfigs(controller.image, topic.name, this.configsOf(new Map(), kind))
     const acls = kind === 'standard' ? missingAcls(controller.image, topic.name, security) : []
     await this.#setConfigs(topic.name, configs)
-    await this.#createAcls(acls)
+    await this.#createAcls(topic.name, acls)
     return [...configs.keys(), ...acls.map(textOf)]
   }
 
@@ -133,7 +139,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
       await this.#setConfigs(topic, this.#changes(topic, forwardingConfigs.keys(), forwardingConfigs))
       await this.#deleteAcls(topic, keptAcls)
     } else {
-      await this.#createAcls(missingAcls(controller.image, topic, security))
+      await this.#createAcls(topic, missingAcls(controller.image, topic, security))
       await this.#setConfigs(topic, this.#changes(topic, forwardingConfigs.keys(), configs))
     }
   }
@@ -292,13 +298,24 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
   /**
    * One topic's ACLs are created in order: the ALLOW entry must exist before the DENY entry ends the default access.
    */
-  async #createAcls(acls: readonly AclEntry[]): Promise<void> {
+  async #createAcls(topic: string, acls: readonly AclEntry[]): Promise<void> {
+    if (acls.length === 0) return
+    const { controller, security } = this.#options
+    checkGrant(topic, {
+      hasAcl: aclsAbout(controller.image, topic).length > 0,
+      allowsIfNoAcl: security?.allowsIfNoAcl,
+      keepsAccess: acls[0]?.permissionType === AclPermission.ALLOW,
+    })
     for (const acl of acls) requireSuccess(await this.#createAcl(acl), `${textOf(acl)} could not be created`)
   }
 
   async #deleteAcls(topic: string, kept: readonly FenceAcl[] = []): Promise<void> {
-    for (const acl of fenceAclsOf(this.#options.controller.image, topic, this.#options.security))
-      if (!kept.includes(nameOf(acl))) requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
+    const { controller, security } = this.#options
+    const created = security?.allowsIfNoAcl ? [denyWrite(topic), allowAll(topic)] : [denyWrite(topic)]
+    const recorded = created.filter(acl => !kept.includes(nameOf(acl)))
+    const present = fenceAclsOf(controller.image, topic, security)
+    for (const acl of coveredBy(present, { reason: 'ownership_record', recorded }))
+      requireSuccess(await this.#deleteAcl(acl), `${textOf(acl)} could not be deleted`)
   }
 }
 

@@ -49,6 +49,7 @@ export class FakeFence {
   readonly taken = new Set<Uuid>()
   /** The partitions of writable topics that the nodes still lead. */
   readonly kept = new Map<Uuid, readonly number[]>()
+  lacksAllow = false
   obsoleteAllows: readonly AclBinding[] = []
   /** The topics whose release was asked to keep the ALLOW entry. */
   readonly keptAllows = new Set<Uuid>()
@@ -113,6 +114,7 @@ export class FakeFence {
         overriddenConfigs: new Set([FORWARDING_KEY]),
         risks: () => this.forwardingRisks,
         presentAcls: topic => this.acls.get(topic) ?? [],
+        lacksAllow: () => this.lacksAllow,
         hasSizeLimit: topic =>
           [...this.#topics.values()].some(
             ({ name, configs }) => name === topic && configs.get('max.message.bytes') === '78',

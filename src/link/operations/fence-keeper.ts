@@ -113,7 +113,10 @@ export class FenceKeeper {
     }
   }
 
-  /** An ACL that the operator has deleted comes back as the fence's alone, so that it ends with the mirror. */
+  /**
+   * An ACL that the operator has deleted comes back as the fence's alone, so that it ends with the mirror.
+   * An ALLOW that no fence creates here is recorded as the operator's, or the kill switch would delete it.
+   */
   async #restoreFence(record: MirrorRecord): Promise<readonly string[]> {
     const { destination, admin, changes } = this.#context
     const isPresent = (name: FenceAcl) => destination.fence?.forwarding?.presentAcls(record.mirrorTopic).includes(name)
@@ -124,6 +127,10 @@ export class FenceKeeper {
         ...now,
         operatorAcls: now.operatorAcls?.filter(name => !deleted.includes(name)) ?? [],
       }))
+    if (destination.fence?.forwarding?.lacksAllow() && isPresent('allow') && !record.operatorAcls?.includes('allow'))
+      await changes.update(record, now =>
+        isFenced(now) ? { ...now, operatorAcls: [...new Set([...(now.operatorAcls ?? []), 'allow' as const])] } : now,
+      )
     return changed
   }
 

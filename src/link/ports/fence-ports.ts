@@ -23,6 +23,8 @@ export interface ForwardingFence {
   risks(topicIds: readonly Uuid[]): readonly string[]
   /** The entries that exist for this topic name, whether or not a fence has created them. */
   presentAcls(topic: string): readonly FenceAcl[]
+  /** True if the cluster denies access without an ACL, so that no fence creates the `allow` entry. */
+  lacksAllow(): boolean
   /** True if the topic has a fence's `max.message.bytes`, even if no mirror's record accounts for it. */
   hasSizeLimit(topic: string): boolean
 }

@@ -12,7 +12,7 @@ import type { FakeCluster } from '../fakes/fake-cluster.ts'
 import { mirroredPeers, runAction, states } from '../fakes/reversed-peers.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 import { aclOperations, aclResourceTypes, aclText } from '../ports/acl-names.ts'
-import type { AclBinding } from '../ports/index.ts'
+import type { AclBinding, FenceAcl } from '../ports/index.ts'
 
 const syncing = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
 const linkOptions = { validateOnly: false, validateLink: true }
@@ -51,8 +51,15 @@ async function syncFrom(fixture: EngineFixture, acls: readonly string[]): Promis
 }
 
 /** The link mirrors `orders` and `running`, and has synced `acls`. */
-async function mirroring(acls: readonly string[], { isOpen = false } = {}): Promise<EngineFixture> {
+async function mirroring(
+  acls: readonly string[],
+  { isOpen = false, fenceAcls }: { isOpen?: boolean; fenceAcls?: FenceAcl[] } = {},
+): Promise<EngineFixture> {
   const fixture = new EngineFixture({ canTruncate: true })
+  if (fenceAcls) {
+    fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+    fixture.cluster.fence.acls.set('orders', fenceAcls)
+  }
   if (isOpen) fixture.cluster.acls = { kind: 'acls', acls: [], allowsIfNoAcl: true }
   await fixture.start()
   await fixture.engine.createLink(linkRequest('west', syncing), linkOptions)
@@ -371,6 +378,20 @@ test('random changes never reduce access to a stopped mirror, and never grant wh
         `seed ${seed}, step ${step}`,
       )
     }
+    await fixture.engine.stop()
+  }
+})
+
+// The sync took the entry for the fence's, and deleted it as obsolete once it had copied another ACL to the topic.
+test("an operator's ALLOW that equals the fence's is neither deleted nor adopted by the sync", async () => {
+  const [ofOperator, synced] = ['ALLOW * ALL TOPIC orders', 'ALLOW app READ TOPIC orders']
+  for (const atSource of [[synced], [synced, ofOperator]]) {
+    const fixture = await mirroring([], { isOpen: true, fenceAcls: ['allow'] })
+    fixture.cluster.fence.obsoleteAllows = [parse(ofOperator)]
+    fixture.cluster.changeAcls(() => [parse(ofOperator)])
+    await syncFrom(fixture, atSource)
+    await syncFrom(fixture, [synced])
+    assertAcls(fixture, [ofOperator, synced])
     await fixture.engine.stop()
   }
 })

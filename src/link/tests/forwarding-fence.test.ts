@@ -220,3 +220,15 @@ test("the link's health shows a risk to forwarded producers for as long as it la
   equal(risk(), undefined)
   await fixture.engine.stop()
 })
+
+test("an ALLOW that appears on a mirror whose fence has none is recorded as the operator's", async () => {
+  const { fixture } = await mirrored({})
+  const { fence } = fixture.cluster
+  fence.lacksAllow = true
+  fence.acls.set('orders', ['allow', 'deny'])
+  await fixture.clock.advance(15_000)
+  await fixture.settle()
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+  deepEqual(fence.acls.get('orders'), ['allow'])
+  await fixture.engine.stop()
+})

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { checkRemoval, type RemovalEvidence } from '../../core/evidence.ts'
 import { readUserText } from '../../core/user-file.ts'
 import type { Plan } from '../plan.ts'
 import { type EarlierFiles, earlierFiles, PlanDirectoryError } from './earlier-files.ts'
@@ -69,16 +70,24 @@ export async function replaceFiles(
       `${directory} has files that lockstep plan did not write, or no longer recognizes: ${inTheWay.join(', ')}. ` +
         'Move them away, or choose another directory',
     )
-  for (const name of ofPlan.keys()) if (!files.has(name)) await rm(join(directory, name))
+  const evidence = { reason: 'ownership_record', recorded: [...ofPlan.keys()] } as const
+  for (const name of ofPlan.keys()) if (!files.has(name)) await replaceFile(directory, name, undefined, evidence)
   for (const [name, text] of files) {
-    const path = join(directory, name)
-    if (ofPlan.has(name)) await overwrite(path, text)
-    else await writeFile(path, text, { flag: 'wx' })
+    if (ofPlan.has(name)) await replaceFile(directory, name, text, evidence)
+    else await writeFile(join(directory, name), text, { flag: 'wx' })
   }
 }
 
-/** A write that fails halfway must not lose the revocations of earlier plans. */
-async function overwrite(path: string, text: string): Promise<void> {
+/** Deletes the file if there is no text. A write that fails halfway must not lose the revocations of earlier plans. */
+async function replaceFile(
+  directory: string,
+  name: string,
+  text: string | undefined,
+  evidence: RemovalEvidence<string>,
+): Promise<void> {
+  checkRemoval('file', [name], evidence)
+  const path = join(directory, name)
+  if (text === undefined) return await rm(path)
   const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`
   await writeFile(temporary, text, { flag: 'wx', mode: (await stat(path)).mode })
   await rename(temporary, path)

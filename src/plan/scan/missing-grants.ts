@@ -5,6 +5,7 @@
  */
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { mapAll } from '../../core/bounded-work.ts'
+import { checkGrant } from '../../core/evidence.ts'
 import type { NamePattern } from '../../core/filter-edits.ts'
 import { deniedOperations } from '../../destination/client/cache/topic-permissions.ts'
 import { isSelected, matches, type NameFilter } from '../../link/config/name-filters.ts'
@@ -140,10 +141,21 @@ async function grantsOn(
       operation => !covering.some(grant => grant.operations.includes(operation)),
     )
     if (operations.length === 0) continue
-    grants.push({ resource, ...pattern, operations })
-    if (isWide(pattern)) wide.push({ resource, ...pattern, operations })
+    const grant = grantOf(resource, pattern, { deniedOperations: operations })
+    grants.push(grant)
+    if (isWide(pattern)) wide.push(grant)
   }
   return grants
+}
+
+/** A plan grants only what the cluster has denied. */
+function grantOf(
+  resource: Grant['resource'],
+  pattern: NamePattern,
+  evidence: { readonly deniedOperations: readonly AclOperationName[] },
+): Grant {
+  checkGrant(pattern.name, evidence)
+  return { resource, ...pattern, operations: evidence.deniedOperations }
 }
 
 const topicDenials =
@@ -165,5 +177,5 @@ const groupDenials =
 /** Before Kafka 2.8, only the refusal of DescribeAcls shows that the cluster is closed to the principal. */
 function clusterGrants({ operations: bits, deniesAcls }: ClusterScan, needed: readonly AclOperationName[]): Grant[] {
   const operations = needed.filter(name => (bits === undefined ? deniesAcls : (bits & (1 << AclOperation[name])) === 0))
-  return operations.length === 0 ? [] : [{ resource: 'CLUSTER', ...literal('kafka-cluster'), operations }]
+  return operations.length === 0 ? [] : [grantOf('CLUSTER', literal('kafka-cluster'), { deniedOperations: operations })]
 }

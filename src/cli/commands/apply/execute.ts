@@ -12,6 +12,7 @@ import {
   type ConfigChange,
   changesOf,
   creationOf,
+  isDeletable,
   type LinkPlan,
   type MirrorChange,
   PAUSED,
@@ -75,10 +76,19 @@ class LinkRun {
   /** Runs before the slow steps, during which an operator could fail one of these topics over. */
   deleteTopics(reused: ReadonlySet<string>): Promise<void> {
     return this.#step(async () => {
-      await this.#forEach('delete', ({ topic }) => this.#admin.deleteTopic(topic).then(() => this.#deleted.push(topic)))
+      await this.#forEach('delete', change => this.#deleteMirror(change))
       const awaited = this.#deleted.filter(topic => reused.has(topic))
       await untilUnlisted(this.#admin, this.#name, awaited, this.#timeoutMs)
     })
+  }
+
+  /** The file declares a mirror as deleted. A topic that has been stopped since the plan has records of its own. */
+  async #deleteMirror({ topic }: MirrorChange): Promise<void> {
+    const mirror = await this.#admin.describeMirror(this.#name, topic)
+    if (!isDeletable(mirror))
+      return void this.plan.failures.push(`Cannot delete mirror "${topic}": it has become ${mirror.mirror_status}`)
+    await this.#admin.deleteTopic(topic)
+    this.#deleted.push(topic)
   }
 
   finish(): Promise<void> {

@@ -101,6 +101,8 @@ const STEPS: Readonly<Record<string, Partial<Record<DeclaredMirror['state'], Ste
 const stateOf = (mirror: MirrorData | undefined): string =>
   mirror?.mirror_status.replace(/^(LINK_.*|SOURCE_UNAVAILABLE)$/, 'ACTIVE') ?? 'MISSING'
 
+export const isDeletable = (mirror: MirrorData): boolean => STEPS[stateOf(mirror)]?.deleted === 'delete'
+
 const keepsMirroring = ({ state }: DeclaredMirror): boolean => state === 'active' || state === 'paused'
 
 export async function planLinks(

@@ -2,6 +2,7 @@
 
 import { describeAcls } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { checkRemoval, type RemovalEvidence } from '../../../core/evidence.ts'
 import { SourceError } from '../../../core/source-error.ts'
 import { type AclBinding, type AclRefusal, coversName } from '../../../link/ports/index.ts'
 import { AclPattern, aclKey, WILDCARD } from '../../../metadata/acl.ts'
@@ -83,7 +84,13 @@ export class AclCache {
     return this.#change(acls, true)
   }
 
-  delete(acls: readonly AclBinding[]): Promise<AclRefusal[]> {
+  async delete(acls: readonly AclBinding[], evidence: RemovalEvidence<AclBinding>): Promise<AclRefusal[]> {
+    checkRemoval('ACL', acls, evidence)
+    return await this.#change(acls, false)
+  }
+
+  /** For the port of the same name, whose callers have the evidence. */
+  deleteAcls(acls: readonly AclBinding[]): Promise<AclRefusal[]> {
     return this.#change(acls, false)
   }
 

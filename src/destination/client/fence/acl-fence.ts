@@ -201,7 +201,7 @@ export class AclFence {
   }
 
   /** A synced ACL that the fence needs is not deleted, but belongs to the fence from then on. */
-  delete(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]> {
+  deleteAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]> {
     return this.#queue.run(async () => {
       const mirrors = this.#denied.keys()
       await this.#provide(mirrors, { going: acls })
@@ -215,7 +215,7 @@ export class AclFence {
         acl => (isNeeded(acl) ? 'kept' : 'deleted'),
       )
       await this.#updateDenied(kept, 'add')
-      const refused = await this.#acls.delete(deleted)
+      const refused = await this.#acls.deleteAcls(deleted)
       await this.#withheld.setSynced(
         deleted.filter(acl => grantsWriteToEveryone(acl) && !this.#acls.has(acl)),
         false,
@@ -328,9 +328,10 @@ export class AclFence {
     requireNoRefusal(await this.#acls.create(missing), NOT_CREATED, WITHOUT_FENCE)
     if (this.#createsFence) await this.#withheld.withdraw(topics, () => this.#writableTopics())
     // The operator has corrected the link's principal.
-    const mistaken = topics.flatMap(topic => this.#deniesOf(topic)).filter(({ principal }) => own.has(principal))
+    const recorded = topics.flatMap(topic => this.#deniesOf(topic))
+    const mistaken = recorded.filter(({ principal }) => own.has(principal))
     requireNoRefusal(
-      await this.#acls.delete(mistaken),
+      await this.#acls.delete(mistaken, { reason: 'ownership_record', recorded }),
       "the DENY for the link's own principal could not be deleted",
       DELETE_THEM,
     )
@@ -385,7 +386,11 @@ export class AclFence {
     const mirrors = this.#denied.keys().filter(topic => !released.has(topic))
     await this.#withheld.release([...released], mirrors)
     const denies = [...released].flatMap(topic => this.#deniesOf(topic))
-    requireNoRefusal(await this.#acls.delete(denies), 'the write fence could not be removed', DELETE_THEM)
+    requireNoRefusal(
+      await this.#acls.delete(denies, { reason: 'ownership_record', recorded: denies }),
+      'the write fence could not be removed',
+      DELETE_THEM,
+    )
     await this.#kept.release([...released])
     this.#assertTerm(term)
     await Promise.all([...released].map(topic => this.#denied.put(topic, undefined)))

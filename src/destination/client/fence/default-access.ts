@@ -51,8 +51,13 @@ const DENIED: AccessFinding = { kind: 'denied' }
 export const STATE_THE_DEFAULT = "Copy the brokers' allow.everyone.if.no.acl.found to the nodes' file"
 
 /** A probe's name has one more character in front if a prefixed ACL would cover it. */
+const PROBES = {
+  reason: 'reserved_name',
+  pattern: new RegExp(`^\\p{Co}?${PROBE_PREFIX}[\\w-]{22}(-\\d+)?$`, 'u'),
+} as const
+
 export const isProbe = ({ resourceName, patternType }: AclBinding): boolean =>
-  patternType === AclPattern.LITERAL && resourceName.replace(/^\p{Co}/u, '').startsWith(PROBE_PREFIX)
+  patternType === AclPattern.LITERAL && PROBES.pattern.test(resourceName)
 
 /** Calls must not overlap other changes of ACLs. */
 export class DefaultAccess {
@@ -101,7 +106,7 @@ export class DefaultAccess {
     const { client, acls, usesIam } = this.#options
     if (usesIam) return { kind: 'unknown', reason: `ACLs do not bind the nodes' IAM identity. ${STATE_THE_DEFAULT}` }
     // A node may have crashed during its probe.
-    await acls.delete(acls.all().filter(isProbe))
+    await acls.delete(acls.all().filter(isProbe), PROBES)
     const all = acls.all()
     const plainName = PROBE_PREFIX + randomUuid()
     const resource = [plainName, probeName('', all, plainName)]
@@ -154,7 +159,10 @@ export class DefaultAccess {
       if (isUnbound) return { kind: 'unknown', reason: `ACLs do not bind the nodes' principal. ${STATE_THE_DEFAULT}` }
       return { kind: 'allowed', principal: candidates.find((_, index) => matches[index]) }
     } finally {
-      await acls.delete(entries.filter(entry => acls.has(entry)))
+      await acls.delete(
+        entries.filter(entry => acls.has(entry)),
+        PROBES,
+      )
     }
   }
 }

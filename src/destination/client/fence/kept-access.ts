@@ -240,7 +240,11 @@ export class KeptAccess {
     requireNoRefusal(await this.#acls.create(after.filter(acl => !this.#acls.has(acl))), NOT_CREATED, WITHOUT_FENCE)
     const kept = new Set(after.map(aclKey))
     const surplus = distinct(before).filter(acl => !kept.has(aclKey(acl)))
-    requireNoRefusal(await this.#acls.delete(surplus), failure, DELETE_THEM)
+    requireNoRefusal(
+      await this.#acls.delete(surplus, { reason: 'ownership_record', recorded: before }),
+      failure,
+      DELETE_THEM,
+    )
     await Promise.all([...wanted].map(([key, next]) => values.put(key, next)))
   }
 }

@@ -49,14 +49,12 @@ export class WithheldGrants {
    * now, so the `writable` topics keep it by name.
    */
   async withdraw(mirrors: readonly string[], writable: () => readonly string[]): Promise<void> {
-    const acls = this.#synced
-      .keys()
-      .flatMap(key => this.#synced.get(key) ?? [])
-      .filter(acl => this.#acls.has(acl) && mirrors.some(topic => coversTopic(acl, topic)))
+    const recorded = this.#synced.keys().flatMap(key => this.#synced.get(key) ?? [])
+    const acls = recorded.filter(acl => this.#acls.has(acl) && mirrors.some(topic => coversTopic(acl, topic)))
     if (acls.length === 0) return
     await this.withhold(acls, writable())
     requireNoRefusal(
-      await this.#acls.delete(acls),
+      await this.#acls.delete(acls, { reason: 'ownership_record', recorded }),
       'a synced ACL that lets every client write could not be withheld',
       WITHOUT_FENCE,
     )
@@ -94,9 +92,10 @@ export class WithheldGrants {
       dropped.has(aclKey(acl)) ? 'gone' : 'kept',
     )
     const needed = new Set(kept.flatMap(({ substitutes }) => substitutes.map(aclKey)))
-    const surplus = gone.flatMap(({ substitutes }) => substitutes).filter(acl => !needed.has(aclKey(acl)))
+    const recorded = gone.flatMap(({ substitutes }) => substitutes)
+    const surplus = recorded.filter(acl => !needed.has(aclKey(acl)))
     requireNoRefusal(
-      await this.#acls.delete(surplus),
+      await this.#acls.delete(surplus, { reason: 'ownership_record', recorded }),
       'the substitute of a withheld ACL could not be deleted',
       DELETE_THEM,
     )
@@ -109,7 +108,7 @@ export class WithheldGrants {
     const substitutes = this.all().flatMap(grant => grant.substitutes)
     const granted = substitutes.filter(acl => grantsWrite(acl) && topics.includes(acl.resourceName))
     requireNoRefusal(
-      await this.#acls.delete(granted),
+      await this.#acls.delete(granted, { reason: 'ownership_record', recorded: substitutes }),
       'the substitute of a withheld ACL could not be deleted',
       DELETE_THEM,
     )

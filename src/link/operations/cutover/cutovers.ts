@@ -52,6 +52,7 @@ import {
   unmirroredTopics,
 } from '../mirrors/topics-left-behind.ts'
 import { retryWindowWarnings } from '../stop/retry-window.ts'
+import { checkWriteBlock } from './access-checks.ts'
 import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
 import {
@@ -291,17 +292,23 @@ export class Cutovers implements CutoversApi {
     const problem = checks.flatMap(({ findings }) => findings).find(({ status }) => preventsCutover(status, request))
     if (problem)
       throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${problem.subject}: ${problem.message}` })
-    const { source, mirrors, clock, signal, forwarding } = this.#open(link, topics)
+    const opened = this.#open(link, topics)
+    const { source, mirrors, clock, signal, forwarding } = opened
     const atSource = request.blockWrites
       ? await querySource(link.name, source, () => source.describeAcls(signal))
       : undefined
     const late = lateBlocksOf(link.cutover, clock.nowMs())
     const acls = atSource?.kind === 'acls' ? withoutLateEntries(atSource.acls, late, link.linkId) : undefined
+    // The ACLs may differ from those that the checks have read.
+    const refusal =
+      acls && checkWriteBlock(opened, { kind: 'acls', acls }, request).find(({ status }) => status === 'FAILED')
+    if (refusal)
+      throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${refusal.subject}: ${refusal.message}` })
     return {
       state: acls || forwarding ? 'PREPARING' : 'DRAINING',
       pattern: 'pattern' in request.selection ? request.selection.pattern : null,
       topics: planBlock(mirrors, acls, {
-        allowsEveryone: request.sourceAllowsEveryone === true,
+        allowsEveryone: request.sourceAllowsEveryone,
         earlier: link.cutover?.blocks ?? [],
       }),
       blocksWrites: acls !== undefined,

@@ -385,3 +385,19 @@ test('a block on a topic that is mirrored again shows in health, the metric and 
   await unblock(fixture)
   deepEqual([link().health.level, link().cutover?.blockedMs], ['HEALTHY', 0])
 })
+
+// The checks saw an ACL on the topic. The plan read the ACLs again, and took the missing flag for false.
+test('a DENY is never the first ACL of a topic whose default access is unknown', async () => {
+  const fixture = await mirroring()
+  const request = { selection: quick.selection, blockWrites: true }
+  let reads = 0
+  let readsWithAcl = Infinity
+  Object.defineProperty(fixture.source, 'acls', {
+    get: () => ({ kind: 'acls', acls: reads++ < readsWithAcl ? [allowEveryone('orders')] : [] }),
+    set: () => {},
+  })
+  await fixture.engine.cutovers.check('west', request)
+  readsWithAcl = 2 * reads
+  await rejects(begin(fixture, request), /would be the first ACL on orders/)
+  equal(isDenied(fixture), false)
+})

@@ -3,6 +3,8 @@
  * every broker before the next is created. Lifting reverses the order. So no ACL sync sees an unmarked entry, and no
  * reader is locked out. The operations can be repeated, and return what they wait for.
  */
+
+import { checkGrant, checkRemoval } from '../../../core/evidence.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverTopic, SourceBlock } from '../../api/cutover-api.ts'
 import { aclText } from '../../ports/acl-names.ts'
@@ -30,18 +32,22 @@ export function hasAcl(acls: readonly AclBinding[], topic: string): boolean {
 export function planBlock(
   mirrors: readonly MirrorRecord[],
   acls: readonly AclBinding[] | undefined,
-  { allowsEveryone, earlier }: { readonly allowsEveryone: boolean; readonly earlier: Topics },
+  { allowsEveryone, earlier }: { readonly allowsEveryone: boolean | undefined; readonly earlier: Topics },
 ): Topics {
   const isPresent = presenceIn(acls ?? [])
   const inherited = new Map(earlier.map(block => [block.sourceTopic, block]))
-  return mirrors.map(({ mirrorTopic, sourceTopic }) => ({
+  const topics = mirrors.map(({ mirrorTopic, sourceTopic }) => ({
     mirrorTopic,
     sourceTopic,
     createsDeny: acls !== undefined && (inherited.get(sourceTopic)?.createsDeny || !isPresent(denyWrites(sourceTopic))),
     createsAllow:
       acls !== undefined &&
-      (inherited.get(sourceTopic)?.createsAllow || (allowsEveryone && !hasAcl(acls, sourceTopic))),
+      (inherited.get(sourceTopic)?.createsAllow || (allowsEveryone === true && !hasAcl(acls, sourceTopic))),
   }))
+  for (const { sourceTopic, createsDeny, createsAllow: keepsAccess } of topics)
+    if (createsDeny)
+      checkGrant(sourceTopic, { hasAcl: hasAcl(acls ?? [], sourceTopic), allowsIfNoAcl: allowsEveryone, keepsAccess })
+  return topics
 }
 
 /** Changes no client's access. */
@@ -102,8 +108,7 @@ export function withoutLateEntries(acls: readonly AclBinding[], topics: Topics, 
 
 /** Deletes entries that reached the source after their block was lifted. */
 export async function liftLateEntries(link: Source, topics: Topics): Promise<void> {
-  for (const acls of lateEntries(await readAcls(link), topics, link.linkId))
-    await link.source.admin.deleteAcls(acls, link.signal)
+  for (const acls of lateEntries(await readAcls(link), topics, link.linkId)) await deleteEntries(link, acls, topics)
 }
 
 /** In the order of their deletion. An entry with a marker is of a newer cutover, unless it has this link's receipt. */
@@ -128,16 +133,18 @@ async function readAcls({ source, signal }: Source): Promise<Presence> {
 
 /** Lets producers write again, and keeps the entries that a late DENY depends on. */
 export const liftDenies = (link: Source, topics: Topics): Promise<string | undefined> =>
-  remove(link, aclsOf(topics).denies)
+  remove(link, aclsOf(topics).denies, topics)
 
 /** A block that stays needs none. */
-export const liftReceipts = ({ linkId, source, signal }: Source, topics: Topics): Promise<void> =>
-  source.admin.deleteAcls(receiptsOf(topics, linkId), signal)
+export const liftReceipts = (link: Source, topics: Topics): Promise<void> =>
+  deleteEntries(link, receiptsOf(topics, link.linkId), topics)
 
 export async function liftBlock(link: Source, topics: Topics): Promise<string | undefined> {
   const { markers, allows, denies } = aclsOf(topics)
   const labels = [...markers, ...receiptsOf(topics, link.linkId)]
-  return (await remove(link, denies)) ?? (await remove(link, allows)) ?? (await remove(link, labels))
+  return (
+    (await remove(link, denies, topics)) ?? (await remove(link, allows, topics)) ?? (await remove(link, labels, topics))
+  )
 }
 
 function aclsOf(topics: Topics): Record<'markers' | 'allows' | 'denies', AclBinding[]> {
@@ -155,9 +162,16 @@ async function create(link: Creator, acls: readonly AclBinding[], topics: Topics
   return await propagation(link, acls, 'present')
 }
 
-async function remove(link: Source, acls: readonly AclBinding[]): Promise<string | undefined> {
+/** `blocks` record which entries the link has created. */
+async function deleteEntries(link: Source, acls: readonly AclBinding[], blocks: Topics): Promise<void> {
+  const recorded = [...Object.values(aclsOf(blocks)).flat(), ...receiptsOf(blocks, link.linkId)]
+  checkRemoval('ACL', acls, { reason: 'ownership_record', recorded })
+  await link.source.admin.deleteAcls(acls, link.signal)
+}
+
+async function remove(link: Source, acls: readonly AclBinding[], topics: Topics): Promise<string | undefined> {
   try {
-    await link.source.admin.deleteAcls(acls, link.signal)
+    await deleteEntries(link, acls, topics)
   } catch (error) {
     // A link that was never allowed to create the entries has nothing to delete.
     if (!isRefusal(error) || (await propagation(link, acls, 'absent'))) throw error

@@ -1,6 +1,7 @@
 /** AclSync: copies the source's ACLs to this cluster, and deletes those that it created when the source drops them. */
 
 import { isCidr } from '../../../core/cidr.ts'
+import { coveredBy } from '../../../core/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
@@ -13,7 +14,7 @@ import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { aclsInScope } from './acl-scope.ts'
-import { type FenceOf, isStandardFenceDeny, withoutFenceAcls } from './fence-acls.ts'
+import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
@@ -243,7 +244,7 @@ const disabled = (message: string): TaskError => ({ code: 'SECURITY_DISABLED_ERR
 
 /** The link owns a fence's ALLOW that the source has too, so that it stays when the fence is removed. */
 async function adoptFenceAllows(parts: AclSyncParts, wanted: readonly AclBinding[]): Promise<void> {
-  const ofFences = new Set(parts.destination.fence?.obsoleteAllows().map(aclText))
+  const ofFences = new Set(obsoleteFenceAllows(parts).map(aclText))
   const adopted = wanted.filter(acl => ofFences.has(aclText(acl)) && !parts.desired.ownsAcl(parts.linkId, acl))
   for (const portion of portions(adopted)) await own(parts, portion)
 }
@@ -276,10 +277,11 @@ function shared(
  * The entries to delete: those that this link created and its filters still select, and the ALLOW of a write fence on
  * a topic that synced ACLs now protect.
  */
-function gone({ desired, destination, linkId, filters }: AclSyncParts, keep: readonly AclBinding[]): AclBinding[] {
+function gone(parts: AclSyncParts, keep: readonly AclBinding[]): AclBinding[] {
+  const { desired, linkId, filters } = parts
   const anyHost = filters.map(filter => ({ ...filter, host: undefined }))
   const owned = desired.ownedAcls(linkId).filter(acl => isAclSelected(isPlaceholder(acl) ? anyHost : filters, acl))
-  const ofFences = (destination.fence?.obsoleteAllows() ?? []).filter(
+  const ofFences = obsoleteFenceAllows(parts).filter(
     allow => !desired.isAclOwnedByAnother(linkId, allow) && owned.some(acl => sharesResource(acl, allow)),
   )
   return without([...owned, ...without(ofFences, owned)], keep)
@@ -324,7 +326,10 @@ function release(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void
 
 async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<void> {
   const { admin, desired, logger, refusals, linkId } = parts
-  const unshared = acls.filter(acl => !desired.isAclOwnedByAnother(linkId, acl) && !isStandardFenceDeny(parts, acl))
+  const recorded = [...desired.ownedAcls(linkId), ...obsoleteFenceAllows(parts)]
+  const unshared = coveredBy(acls, { reason: 'ownership_record', recorded }).filter(
+    acl => !desired.isAclOwnedByAnother(linkId, acl) && !isStandardFenceDeny(parts, acl),
+  )
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))

@@ -93,6 +93,16 @@ export function operatorAclsOf({ desired, destination }: Parts, topic: string): 
   return present.filter(name => !synced.includes(name) && !isWriteBlock(ENTRIES[name](topic), markers))
 }
 
+/** The obsolete ALLOW entries that a fence has created. An equal one that an operator had before is not among them. */
+export function obsoleteFenceAllows({ desired, destination }: Parts): AclBinding[] {
+  const isOfOperator = (topic: string): boolean =>
+    desired.links().some(({ linkId }) => {
+      const record = desired.mirror(linkId, topic)
+      return record && record.state !== 'STOPPED' && record.operatorAcls?.includes('allow')
+    })
+  return (destination.fence?.obsoleteAllows() ?? []).filter(({ resourceName }) => !isOfOperator(resourceName))
+}
+
 /** True if the entry is the DENY that a standard fence has created, and no operator had it before. */
 export function isStandardFenceDeny({ desired, destination }: Parts, acl: AclBinding): boolean {
   const topic = acl.resourceName

@@ -1,4 +1,6 @@
 /** Takes a scratch topic through the life of a mirror, with the adapter that the nodes use. A step rejects with its cause. */
+
+import { checkRemoval } from '../../../core/evidence.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { WriteRefused } from '../../../destination/client/append/write-failures.ts'
 import type { ClientDestination } from '../../../destination/client/client-destination.ts'
@@ -120,6 +122,7 @@ export class ScratchMirror {
     const completion = { action: 'failover', plan: '', endOffsets: [], configs: this.#intended } as const
     const warnings =
       topicId === undefined ? await fence?.forget(this.name) : await handOver.complete({ ...completion, topicId })
+    checkRemoval('ACL', this.#grants, { reason: 'reserved_name', pattern: new RegExp(`^${this.name}$`) })
     const [refused] = this.#grants.length === 0 ? [] : await this.#destination.deleteAcls(this.#grants)
     if (refused) throw new Error(refused.message)
     await fence?.withdraw?.(() => false)

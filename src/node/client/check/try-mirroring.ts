@@ -231,9 +231,12 @@ async function tryGaps(trial: Trial, mirror: ScratchMirror, mayWriteMarkers: boo
   )
 }
 
-async function deleteScratchTopics({ environment, report }: Trial, names: readonly string[]): Promise<void> {
+async function deleteScratchTopics({ environment, report, stem }: Trial, names: readonly string[]): Promise<void> {
+  const evidence = { reason: 'reserved_name', pattern: new RegExp(`^${stem}_`) } as const
   const deletion = async (): Promise<void> => {
-    const results = await sendToController(environment.client, (to, signal) => deleteTopics(to, names, { signal }))
+    const results = await sendToController(environment.client, (to, signal) =>
+      deleteTopics(to, names, evidence, { signal }),
+    )
     const failed = results.find(
       ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     )

@@ -124,7 +124,8 @@ export class ClientClusterAdmin implements ClusterAdmin {
 
   async deleteTopic(name: string): Promise<void> {
     await this.#checkGate(name, 'delete-topic')
-    await this.#change((to, signal) => deleteTopics(to, [name], { timeoutMs: this.#timeoutMs, signal }))
+    const evidence = { reason: 'operator_request', requested: [name] } as const
+    await this.#change((to, signal) => deleteTopics(to, [name], evidence, { timeoutMs: this.#timeoutMs, signal }))
     await this.#propagated(name, topic => topic === undefined)
   }
 

@@ -1,0 +1,133 @@
+/**
+ * Keeps the calls that remove or overwrite something of the user's inside the functions that take evidence. The tables
+ * here are the rules, and docs/decisions/0018-evidence.md explains them.
+ */
+import { deepStrictEqual } from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { irreversibleCalls } from '../support/irreversible-calls.ts'
+
+/** Each of these functions must call a check of `src/core/evidence.ts`. */
+const GATES = [
+  'src/replica/remove-records.ts deleteBelow',
+  'src/replica/remove-records.ts restartAbove',
+  'src/replica/remove-records.ts truncateFrom',
+  'src/replica/remove-records.ts dropSegments',
+  'src/replica/remove-records.ts dropAndSkip',
+  'src/replica/remove-records.ts deleteReplicaLog',
+  'src/destination/client/append/log-cursor.ts deleteBelow',
+  'src/client/topic-requests.ts deleteTopics',
+  'src/destination/client/cache/acl-cache.ts delete',
+  'src/destination/joined/joined-fence.ts #createAcls',
+  'src/destination/joined/joined-fence.ts #deleteAcls',
+  'src/kill-switch/unfence-topic.ts deleteAcl',
+  'src/link/operations/cutover/write-block.ts planBlock',
+  'src/link/operations/cutover/write-block.ts deleteEntries',
+  'src/link/tasks/acls/acl-sync.ts deleteAndDisown',
+  'src/migration/uninstall.ts removeTraces',
+  'src/node/client/check/scratch-mirror.ts release',
+  'src/plan/files/plan-directory.ts replaceFile',
+  'src/plan/scan/missing-grants.ts grantOf',
+  'src/schema-registry/reserved-ids.ts remove',
+]
+
+/** The other places, by why they need no evidence of their own. An entry can also be a whole file or folder. */
+const EXEMPT: Record<string, readonly string[]> = {
+  'carries out an authorized request that names what it changes': [
+    'src/broker/handlers/',
+    'src/cli/commands/topic/delete.ts',
+    'src/cli/table/topic-commands.ts',
+    'src/cli/commands/apply/execute.ts execute',
+    'src/cli/commands/apply/execute.ts #deleteMirror',
+    'src/cli/saved-contexts.ts saveContexts',
+    'src/node/client/rest/acl-admin.ts',
+    'src/node/repair-reset-markers.ts replaceSegment',
+    'src/node/rest-cluster-admin.ts',
+    'src/node/rest/acl-admin.ts',
+    'src/rest/routes/topics.ts',
+  ],
+  'passes on the call of a place that is listed here': [
+    'src/controller/joined/joined-cluster-commands.ts unregisterBroker',
+    'src/controller/joined/joined-controller.ts deleteTopics',
+    'src/controller/joined/joined-security-commands.ts',
+    'src/destination/client/append/write-requests.ts deleteRecords',
+    'src/destination/client/cache/acl-cache.ts constructor',
+    'src/destination/client/cache/admin-requests.ts',
+    'src/destination/client/client-destination.ts',
+    'src/destination/client/fence/acl-fence.ts deleteAcls',
+    'src/destination/cluster-acls.ts',
+    'src/destination/controller-batches.ts',
+    'src/destination/joined/joined-fence.ts constructor',
+    'src/link/operations/cutover/acl-creations.ts send',
+    'src/source/admin-requests.ts',
+  ],
+  "copies the source's ACLs that the operator has selected": ['src/link/tasks/acls/acl-sync.ts create'],
+  'changes only what Lockstep keeps for itself': [
+    'src/controller/local/metadata-log.ts',
+    'src/controller/local/metadata-snapshots.ts',
+    'src/demo/',
+    'src/node/client/check/scratch-mirror.ts grantWriter',
+    'src/node/directory-lock.ts',
+    'src/node/tail-exports.ts createFile',
+  ],
+  'removes nothing': [
+    'src/cli/commands/apply/plan.ts validateDeletion',
+    'src/node/client/send-request.ts FORWARDED',
+    'src/replica/remove-records.ts restartEmpty',
+  ],
+}
+
+const exempt = Object.values(EXEMPT).flat()
+const covers = (entry: string, place: string): boolean =>
+  place === entry || place.startsWith(entry.endsWith('/') ? entry : `${entry} `)
+const violations = (calls: ReturnType<typeof irreversibleCalls>['calls']): string[] =>
+  calls
+    .filter(({ place }) => !GATES.includes(place) && !exempt.some(entry => covers(entry, place)))
+    .map(({ place, call }) => `${place}: ${call}`)
+
+const product = globSync('src/**/*.{ts,tsx}')
+  .filter(path => !/\.test\.ts$|\/fakes\/|^src\/protocol\//.test(path))
+  .map(path => irreversibleCalls({ path, text: readFileSync(path, 'utf8') }))
+const calls = product.flatMap(file => file.calls)
+
+test('only the listed functions remove or overwrite anything', () => {
+  deepStrictEqual(violations(calls), [])
+})
+
+test('every gate checks its evidence, and every exemption is used', () => {
+  const checking = product.flatMap(file => file.checking)
+  const unchecked = GATES.filter(gate => !checking.includes(gate))
+  const unused = exempt.filter(entry => !calls.some(({ place }) => covers(entry, place)))
+  deepStrictEqual({ unchecked, unused }, { unchecked: [], unused: [] })
+})
+
+test('planted calls are found, also beside a gate and under another name', () => {
+  const text = `
+    import { rm as tidy, writeFile } from 'node:fs/promises'
+    import { checkStart } from '../core/evidence.ts'
+    import { DeleteRecordsApi } from '../protocol/messages/21-delete-records.ts'
+    export const deleteBelow = log => log.raiseLogStartOffset(1)
+    const search = async (log, found) => checkStart() ?? log.raiseLogStartOffset(found ?? log.logEndOffset)
+    class Limit { #sweep(replica) { return replica.log?.tail.drop({}) } }
+    function send(to) { return to.send(DeleteRecordsApi, {}) }
+    function sync({ deleteAcls }) { deleteAcls([]) }
+    const cut = log => log['truncateTo'](0)
+    const clear = path => tidy(path)
+    const save = path => writeFile(path, '')
+    const harmless = path => [DeleteRecordsApi.key, writeFile(path, '', { flag: 'wx' })]`
+  const path = 'src/replica/remove-records.ts'
+  const planted = irreversibleCalls({ path, text })
+  deepStrictEqual(
+    violations(planted.calls).map(violation => violation.slice(path.length + 1)),
+    [
+      'search: raiseLogStartOffset',
+      '#sweep: tail.drop',
+      'send: DeleteRecordsApi',
+      'sync: deleteAcls',
+      'cut: truncateTo',
+      'clear: rm',
+      'save: writeFile',
+    ],
+  )
+  deepStrictEqual(planted.checking, [`${path} search`])
+})
