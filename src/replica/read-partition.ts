@@ -102,7 +102,7 @@ function readDropped(
   const { fetchOffset: offset, lastFetchedEpoch: epoch } = target
   const result = responseOf(snapshot, limits.query)
   const maxBytes = Math.min(limits.bytesMax, segmentBytesOf(snapshot.partition, limits))
-  const step = dropped.next({ offset, maxBytes, minOneBatch: limits.atLeastOneBatch })
+  const step = dropped.next({ offset, isEmpty: epoch < 0, maxBytes, minOneBatch: limits.atLeastOneBatch })
   if (step.kind === 'pending') return { result, snapshot: { ...snapshot, isReadReady: step.isReady } }
   if (step.kind === 'rewind')
     return { result: { ...result, divergingEpoch: { epoch, endOffset: step.offset } }, snapshot }

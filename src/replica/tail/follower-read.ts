@@ -4,8 +4,12 @@
  */
 import type { ByteBudget, ReleaseBytes } from '../../core/byte-budget.ts'
 import type { Clock } from '../../core/clock.ts'
+import type { Logger } from '../../core/logger.ts'
 import type { ReadResult } from '../../log/log-reader.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { type BrokerReads, batchesBelow, READ_BYTES_MAX } from './broker-reads.ts'
+import type { RemovedTombstones } from './removed-tombstones.ts'
 import type { TailedReplica } from './tailed-replica.ts'
 import { WholeLog } from './whole-log.ts'
 
@@ -13,7 +17,19 @@ export interface FollowerReadParts {
   readonly brokers: BrokerReads
   /** Shared by all followers and partitions of the node. */
   readonly memory: ByteBudget
+  readonly tombstones: RemovedTombstones
   readonly clock: Clock
+  readonly logger: Logger
+}
+
+type Leader = TailedReplica & { readonly followerEnds: ReadonlyMap<number, number> }
+
+export interface FollowerFetch {
+  readonly offset: number
+  /** True if the follower's log has no batch. */
+  readonly isEmpty: boolean
+  readonly maxBytes: number
+  readonly minOneBatch: boolean
 }
 
 export type FollowerStep =
@@ -24,6 +40,8 @@ export type FollowerStep =
 
 interface Chunk {
   readonly offset: number
+  /** The start of the tail when the read began. Batches above it may come from this node. */
+  readonly tailOffset: number
   readonly abandoned: AbortController
   release?: ReleaseBytes
   outcome?: { readonly read: ReadResult } | { readonly error: unknown }
@@ -31,30 +49,29 @@ interface Chunk {
 
 interface Source {
   readonly broker: number
-  /** The first offset that the follower has from this broker. */
-  fromOffset?: number
+  /** Set if this broker has supplied the follower's whole log, up to that offset. */
+  supplied?: { readonly leaderEpoch: number; readonly endOffset: number } | undefined
   failingSinceMs?: number | undefined
 }
 
-/** A compacted partition keeps a broker that fails for this long, because a change repeats the read. */
+/** A compacted partition keeps a broker that fails for this long, because a change can repeat the read. */
 const FAILING_MS_MAX = 15_000
 /** Memory is freed after this time without a fetch. The broker is remembered longer, for a follower that restarts. */
 const IDLE_MS = 5000
 const FORGOTTEN_MS = 3_600_000
 
 export class FollowerRead {
-  readonly #replica: TailedReplica
+  readonly #replica: Leader
   readonly #follower: number
   readonly #parts: FollowerReadParts
   readonly #onRead: () => void
   /** At most two: the one that is being sent, and the next. */
   #chunks: Chunk[] = []
   #source: Source | undefined
-  #rewindOffset = Number.POSITIVE_INFINITY
   #usedMs = 0
 
   /** `onRead` is called when a pending step may be ready. */
-  constructor(replica: TailedReplica, parts: FollowerReadParts, of: { follower: number; onRead: () => void }) {
+  constructor(replica: Leader, parts: FollowerReadParts, of: { follower: number; onRead: () => void }) {
     this.#replica = replica
     this.#follower = of.follower
     this.#onRead = of.onRead
@@ -62,12 +79,10 @@ export class FollowerRead {
   }
 
   /** Throws PartitionUnavailable once for each read that has failed. */
-  next(fetch: { readonly offset: number; readonly maxBytes: number; readonly minOneBatch: boolean }): FollowerStep {
+  next(fetch: FollowerFetch): FollowerStep {
     const { offset } = fetch
     this.#usedMs = this.#parts.clock.monotonicMs()
     const source = this.#chooseSource()
-    if (offset > this.#rewindOffset) return { kind: 'rewind', offset: this.#rewindOffset }
-    this.#rewindOffset = Number.POSITIVE_INFINITY
     const chunk = this.#chunkAt(offset)
     const { outcome } = chunk
     if (!outcome) return { kind: 'pending', isReady: () => chunk.outcome !== undefined }
@@ -81,14 +96,25 @@ export class FollowerRead {
       return { kind: 'batches', records: Buffer.alloc(0) }
     }
     const { records, nextOffset } = outcome.read
+    const batches = batchesBelow(records, { ...fetch, end: nextOffset, maxOffset: nextOffset })
+    const { log, assignment } = this.#replica
+    const { leaderEpoch } = assignment
+    const isSoleSource =
+      fetch.isEmpty ||
+      offset <= log.logStartOffset ||
+      (source?.supplied?.leaderEpoch === leaderEpoch && offset <= source.supplied.endOffset)
+    if (!isSoleSource && this.#parts.tombstones.mayHide(this.#replica, { records: batches.records, offset }))
+      return this.#rewind(offset)
     if (source) {
       source.failingSinceMs = undefined
-      source.fromOffset = Math.min(source.fromOffset ?? offset, offset)
+      source.supplied = isSoleSource
+        ? { leaderEpoch, endOffset: Math.min(batches.nextOffset, chunk.tailOffset) }
+        : undefined
     }
     const isLast = this.#chunks.length === 1 && nextOffset < this.#replica.log.tail.startOffset
     const release = isLast && this.#parts.memory.tryAcquire(READ_BYTES_MAX)
     if (release) this.#load(nextOffset, release)
-    return batchesBelow(records, { ...fetch, end: nextOffset, maxOffset: nextOffset })
+    return batches
   }
 
   /** Frees the memory. */
@@ -104,20 +130,34 @@ export class FollowerRead {
   }
 
   /**
-   * Brokers compact at different times. One could return aborted records or a key's old value, and the next could have
-   * removed their marker or tombstone. The follower therefore drops what it has from a broker that is lost.
+   * Brokers compact at different times. The follower may have aborted records or a key's old value from one replica,
+   * whose marker or tombstone this broker has removed. Only the log start offset is known to be free of such records.
+   * The follower keeps its log while the controller can elect it, or while the broker may be unable to replace it.
    */
+  #rewind(fromOffset: number): FollowerStep {
+    const { log, name, assignment, followerEnds } = this.#replica
+    const follower = this.#follower
+    const broker = this.#source?.broker ?? -1
+    this.pause()
+    if (assignment.isr.includes(follower) || (followerEnds.get(broker) ?? -1) < log.tail.startOffset)
+      throw new PartitionUnavailable(
+        ErrorCode.REPLICA_NOT_AVAILABLE,
+        `broker ${follower} must copy ${name} again, once it has left the ISR and broker ${broker} has the whole log`,
+      )
+    const fields = { partition: name, follower, broker, fromOffset, toOffset: log.logStartOffset }
+    this.#parts.logger.warn('a follower copies a compacted partition again, because it could miss a tombstone', fields)
+    return { kind: 'rewind', offset: log.logStartOffset }
+  }
+
   #chooseSource(): Source | undefined {
     const { compacts } = this.#replica.settings
     const brokers = this.#parts.brokers.brokersOf(this.#replica).filter(id => id !== this.#follower)
-    const { broker: before = -1, fromOffset = Infinity, failingSinceMs = Infinity } = this.#source ?? {}
+    const { broker: before = -1, failingSinceMs = Infinity } = this.#source ?? {}
     const hasFailed = this.#usedMs - failingSinceMs >= (compacts ? FAILING_MS_MAX : 0)
     const index = brokers.indexOf(before)
     const broker = index >= 0 && !hasFailed ? before : brokers[(index + 1) % brokers.length]
     if (broker === undefined || broker === before) return this.#source
     this.pause()
-    if (compacts)
-      this.#rewindOffset = Math.min(this.#rewindOffset, Math.max(fromOffset, this.#replica.log.logStartOffset))
     this.#source = { broker }
     return this.#source
   }
@@ -135,7 +175,7 @@ export class FollowerRead {
 
   #load(offset: number, granted?: ReleaseBytes): Chunk {
     const { brokers, memory } = this.#parts
-    const chunk: Chunk = { offset, abandoned: new AbortController() }
+    const chunk: Chunk = { offset, tailOffset: this.#replica.log.tail.startOffset, abandoned: new AbortController() }
     const from = brokers.brokersOf(this.#replica).filter(id => id === this.#source?.broker)
     const load = async (): Promise<ReadResult> => {
       const release = granted ?? (await memory.acquire(READ_BYTES_MAX, chunk.abandoned.signal))

@@ -146,24 +146,6 @@ test('a standby that is elected before it has applied a truncation resigns, and 
   await cluster.close()
 })
 
-test('on a compacted topic, a follower drops what it has from a broker that is lost', async () => {
-  for (const [policy, expected] of [
-    ['compact', 20],
-    ['delete', undefined],
-  ] as const) {
-    const mirror = await Mirror.start(1, { 'log.cleanup.policy': policy }, [...ALL, 3])
-    await mirror.append(100, dated)
-    await mirror.cluster.kill(2, 'process')
-    strictEqual(offsets(await mirror.fetch(20))[0], 20)
-    await mirror.cluster.kill(1, 'process')
-    const { divergingEpoch, records } = await mirror.fetch(30)
-    deepStrictEqual([divergingEpoch?.endOffset, records.length > 0], [expected, expected === undefined])
-    strictEqual(offsets(await mirror.fetch(20))[0], 20)
-    strictEqual(offsets(await mirror.fetch(30))[0], 30)
-    await mirror.cluster.close()
-  }
-})
-
 test("a mirror's own retention, and the data at risk, include the dropped records", async () => {
   const mirror = await Mirror.start(1, { 'log.roll.ms': '20' })
   await mirror.append(100, dated)

@@ -12,6 +12,7 @@ import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { BrokerReads } from './broker-reads.ts'
 import { FollowerRead, type FollowerReadParts } from './follower-read.ts'
 import { LocalLimit, type LocalLimitOptions } from './local-limit.ts'
+import { RemovedTombstones } from './removed-tombstones.ts'
 import { findTailStart, type LeaderEnd } from './tail-start.ts'
 import type { TailedReplica, TailPeers } from './tailed-replica.ts'
 import { WholeLog } from './whole-log.ts'
@@ -55,7 +56,14 @@ export class LogTails {
     this.#options = options
     this.limit = new LocalLimit(options)
     this.brokers = new BrokerReads(options)
-    this.#readParts = { brokers: this.brokers, memory: new ByteBudget(READ_AHEAD_BYTES), clock }
+    const memory = new ByteBudget(READ_AHEAD_BYTES)
+    this.#readParts = {
+      brokers: this.brokers,
+      memory,
+      tombstones: new RemovedTombstones(clock),
+      clock,
+      logger: options.logger,
+    }
     this.#poll = sharedSleep(clock, POLL_MS)
     this.#timer = repeat(clock, PERIOD_MS, () => this.#check())
   }
@@ -72,7 +80,7 @@ export class LogTails {
 
   /** Undefined if the follower's offset lies in the tail. */
   followerRead(
-    replica: TailedReplica,
+    replica: LedReplica,
     { follower, offset, onRead }: { follower: number; offset: number; onRead: () => void },
   ): FollowerRead | undefined {
     const known = this.#reads.get(replica)?.get(follower)
@@ -179,6 +187,7 @@ export class LogTails {
       if (replica.unavailable || reads.size === 0) this.forgetReads(replica)
     }
     for (const replica of [...this.#options.led()]) {
+      this.#readParts.tombstones.noteLogEnd(replica)
       if (this.#hasMissedTruncation(replica)) this.#resign(replica)
       // Consumers of a paused mirror need the last stable offset too.
       else if (!replica.log.tail.knowsProducers) this.completeProducers(replica).catch(() => {})
