@@ -46,6 +46,8 @@ export const LATEST = -1n as const
 export const EARLIEST = -2n as const
 export const MAX_TIMESTAMP = -3n
 export const EARLIEST_LOCAL = -4n as const
+/** The last offset that the broker knows to be in tiered storage, or -1 (KIP-1005). */
+export const LATEST_TIERED = -5n as const
 /** The first ListOffsets version that knows MAX_TIMESTAMP (KIP-734). Earlier brokers take it for a time. */
 const MAX_TIMESTAMP_VERSION = 7
 /** The first ListOffsets version that knows EARLIEST_LOCAL (KIP-405). */
@@ -93,7 +95,7 @@ export const findRecords: SharedApi<OffsetLookup, FoundRecord> = {
   },
 }
 
-export type LogBound = typeof LATEST | typeof EARLIEST | typeof EARLIEST_LOCAL
+export type LogBound = typeof LATEST | typeof EARLIEST | typeof EARLIEST_LOCAL | typeof LATEST_TIERED
 
 /** A search by time does not have a plain offset as its result, and goes through `time-search.ts`. */
 export const listOffsets: SharedApi<OffsetLookup & { readonly timestamp: LogBound }, number> = {

@@ -103,6 +103,8 @@ export abstract class ClusterDestination implements ImageSubscriber {
         await log.truncate(offset, evidence)
         await log.flush()
       },
+      truncationRefusal: async (topicId, partition, offset) =>
+        await options.reclaim?.truncationRefusal?.({ topicId, partition, offset }),
     }
     this.validateTopic = topicCreations(options.controller, { validateOnly: true })
     this.#createTopic = topicCreations(options.controller, { validateOnly: false })

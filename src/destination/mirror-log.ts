@@ -19,6 +19,7 @@ import { PartitionUnavailable } from '../replica/partition-unavailable.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
 import { estimatedBytesAtRisk } from '../replica/tail/tail-retention.ts'
 import { isThinned } from './compaction-traces.ts'
+import type { Truncation } from './joined/tiered-truncation.ts'
 import type { LockstepLog } from './producer-logs.ts'
 
 /** The extra steps for a partition that other brokers replicate and can lead. */
@@ -27,6 +28,8 @@ export interface LogReclaim {
   reclaim(partition: Partition, mirror: MirrorWriter): Promise<void>
   /** Resolves when this node leads the partition in a later epoch, in which nothing is appended yet. */
   beginEpoch(partition: Partition): Promise<void>
+  /** Resolves to the reason if the other brokers cannot follow this truncation. */
+  truncationRefusal?(truncation: Truncation): Promise<string | undefined>
 }
 
 export class LocalMirrorLog implements MirrorLog, LockstepLog {
@@ -99,6 +102,11 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
 
   async truncate(offset: number, evidence: TruncationEvidence): Promise<MirrorLogState> {
     const { partition } = this.#current()
+    const { topicId, index, log } = partition
+    // Going back to the brokers' log end removes nothing from them, and none of them is in sync then.
+    const affectsBrokers = offset < log.logEndOffset && evidence.reason !== 'brokers_log_end'
+    const refusal = affectsBrokers && (await this.#reclaim?.truncationRefusal?.({ topicId, partition: index, offset }))
+    if (refusal) throw new Error(refusal)
     if (this.#reclaim && partition.truncationNeedsNewEpoch(offset)) await this.#reclaim.beginEpoch(partition)
     return await conflicts(this.#current().mirror.truncate(offset, evidence))
   }

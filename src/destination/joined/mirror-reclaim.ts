@@ -9,6 +9,7 @@ import type { MirrorWriter } from '../../replica/mirror-writer.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { type ForeignTail, foreignTail } from './foreign-tail.ts'
+import type { Truncation } from './tiered-truncation.ts'
 
 /** A partition according to the replayed link state. Of a mirror, only batches in `ledEpochs` came from the source. */
 export type ReclaimedLeadership =
@@ -38,6 +39,7 @@ export interface MirrorReclaimOptions {
   readonly bumpEpoch: (topicId: Uuid, partition: number) => Promise<void>
   /** Ends this node's leader epoch without a Kafka broker. Any node may lead the next one. */
   readonly endEpoch: (topicId: Uuid, partition: number) => Promise<void>
+  readonly truncationRefusal?: (truncation: Truncation) => Promise<string | undefined>
 }
 
 export class MirrorReclaim {
@@ -101,6 +103,10 @@ export class MirrorReclaim {
     return leadership.isStopping && tail?.firstRecord !== undefined ? undefined : tail
   }
 
+  async truncationRefusal(truncation: Truncation): Promise<string | undefined> {
+    return await this.#options.truncationRefusal?.(truncation)
+  }
+
   beginEpoch({ topicId, index }: Partition): Promise<void> {
     return this.#options.bumpEpoch(topicId, index)
   }
@@ -119,6 +125,8 @@ export class MirrorReclaim {
     mirror: Pick<MirrorWriter, 'truncate'>,
     { start, markers }: { readonly start: number; readonly markers: number },
   ): Promise<void> {
+    const refusal = await this.truncationRefusal({ topicId, partition: index, offset: start })
+    if (refusal !== undefined) throw new Error(`the log ends in foreign transaction markers: ${refusal}`)
     const reason = `truncated ${markers} foreign transaction markers (offsets ${start} to ${log.logEndOffset - 1})`
     await this.#options.onMarkersTruncated(topicId, { partition: index, reason })
     await mirror.truncate(start, { reason: 'foreign_markers', firstOffset: start, records: 0 })

@@ -45,6 +45,8 @@ export interface Appender {
   readonly truncate?:
     | ((topicId: Uuid, partition: number, offset: number, evidence: TruncationEvidence) => Promise<void>)
     | undefined
+  /** Resolves to the reason if `truncate` would refuse this offset for good. Any node may call it. */
+  readonly truncationRefusal?: (topicId: Uuid, partition: number, offset: number) => Promise<string | undefined>
 }
 
 /** A partition that this node mirrors. */

@@ -18,6 +18,7 @@ import { MirrorReclaim, type MirrorReclaimOptions } from '../../destination/join
 import { mirroredProducerIds } from '../../destination/joined/mirrored-producer-ids.ts'
 import type { NodeLogs } from '../../destination/joined/other-node-log.ts'
 import { ProducerIdBarrier } from '../../destination/joined/producer-id-barrier.ts'
+import { tieredTruncationRefusal } from '../../destination/joined/tiered-truncation.ts'
 import { TransactionAborts } from '../../destination/joined/transaction-aborts.ts'
 import type { ReservedProducerIds, WriteStatus } from '../../link/ports/index.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
@@ -88,6 +89,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
       onRecordsLost: (...of) => fences().onRecordsLost(...of),
       bumpEpoch: (topicId, partition) => epochBump.begin(topicId, partition),
       endEpoch: (topicId, partition) => epochBump.end(topicId, partition),
+      truncationRefusal: truncation => tieredTruncationRefusal({ image: image(), client }, truncation),
     }),
     barrier,
     groups: new GroupRequests({

@@ -6,10 +6,13 @@ import { verifyBatch, verifyBatchAt } from '../../protocol/batches/verify-batch.
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import type { PartitionResponse, RequestedPartition } from './follow-request.ts'
+import type { LeaderLog } from './followed-partition.ts'
 
 export interface LeaderRequests {
   /** Lists an offset of the leader's log. `latest` is the log end offset, not the high watermark. */
   offset(requested: RequestedPartition, which: 'earliest' | 'latest'): Promise<number>
+  /** Reads batches that the leader has moved to tiered storage. */
+  readTiered(requested: RequestedPartition): Promise<Buffer>
   /** Suspends the fetches of the partition until this work has ended. It must not delay the other partitions. */
   suspend(work: Promise<void>): void
 }
@@ -32,6 +35,10 @@ export async function applyResponse(
     await moveIntoRange(requested, requests)
     return 0
   }
+  if (response.errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) {
+    requests.suspend(passRemoteTier(requested, leaderLogOf(response), requests))
+    return 0
+  }
   if (response.errorCode !== ErrorCode.NONE)
     throw new PartitionUnavailable(response.errorCode, `the leader returned ${errorName(response.errorCode)}`)
   const { epoch, endOffset } = response.divergingEpoch
@@ -40,23 +47,53 @@ export async function applyResponse(
     return 0
   }
   const records = response.records ?? EMPTY
-  const highWatermark = offsetFromWire(response.highWatermark)
-  const leader = { highWatermark, logStartOffset: offsetFromWire(response.logStartOffset) }
+  const leader = leaderLogOf(response)
+  const { highWatermark } = leader
   const { bytes, nextOffset } = verified(records)
   const backlogBytes = bytes > 0 ? (bytes * (highWatermark - nextOffset)) / (nextOffset - from.fetchOffset) : undefined
   if (partition.shouldSkip(leader, backlogBytes)) {
     requests.suspend(partition.skipToTail(leader, from))
     return 0
   }
-  // A node that is full still needs the high watermark, which lets it drop segments.
-  const hasRoom = bytes === 0 || (partition.tails?.limit.mayFollow(partition, bytes) ?? true)
-  if (bytes > 0 && hasRoom) await partition.append(records.subarray(0, bytes), from)
-  await partition.heard(leader, from)
+  const hasRoom = await appendIfRoom(requested, records.subarray(0, bytes), leader)
   if (!hasRoom) requests.suspend(partition.tails?.limit.afterSweep(partition) ?? Promise.resolve())
   return hasRoom ? bytes : 0
 }
 
 const EMPTY = Buffer.alloc(0)
+
+const leaderLogOf = (response: PartitionResponse): LeaderLog => ({
+  highWatermark: offsetFromWire(response.highWatermark),
+  logStartOffset: offsetFromWire(response.logStartOffset),
+})
+
+/** A node that is full still needs the high watermark, which lets it drop segments. */
+async function appendIfRoom(
+  { partition, from }: RequestedPartition,
+  batches: Buffer,
+  leader: LeaderLog,
+): Promise<boolean> {
+  const hasRoom = batches.length === 0 || (partition.tails?.limit.mayFollow(partition, batches.length) ?? true)
+  if (batches.length > 0 && hasRoom) await partition.append(batches, from)
+  await partition.heard(leader, from)
+  return hasRoom
+}
+
+/**
+ * Starts at the tail, or copies the next tiered batches. The log must not simply begin at the leader's first local
+ * offset: as the next leader, this node would report that as its log start offset, and Kafka would delete the rest.
+ */
+async function passRemoteTier(
+  requested: RequestedPartition,
+  leader: LeaderLog,
+  requests: LeaderRequests,
+): Promise<void> {
+  const { partition, from } = requested
+  if (partition.shouldSkip(leader, Number.POSITIVE_INFINITY)) return await partition.skipToTail(leader, from)
+  const records = await requests.readTiered(requested)
+  if (!(await appendIfRoom(requested, records.subarray(0, verified(records).bytes), leader)))
+    await partition.tails?.limit.afterSweep(partition)
+}
 
 /** The length and the end of the whole batches. A partial batch at the end is left for the next fetch. Throws BatchError. */
 function verified(records: Buffer): { readonly bytes: number; readonly nextOffset: number } {

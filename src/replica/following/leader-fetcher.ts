@@ -19,6 +19,7 @@ import {
   type RequestedPartition,
 } from './follow-request.ts'
 import type { FollowedPartition } from './followed-partition.ts'
+import { RemoteTier } from './remote-tier.ts'
 
 export interface FetcherOptions {
   readonly connections: {
@@ -49,6 +50,7 @@ export class LeaderFetcher {
   readonly #partitions = new Map<FollowedPartition, number>()
   readonly #closing = new AbortController()
   readonly #backoff: Backoff
+  readonly #remoteTier: RemoteTier
   #connection: LeaderConnection | undefined
   #suspended = 0
   #wake: (() => void) | undefined
@@ -60,6 +62,8 @@ export class LeaderFetcher {
     const { random = systemRandom } = options
     this.#backoff = new Backoff({ initialMs: RECONNECT_MS, maxMs: RECONNECT_MS_MAX, random })
     this.#logger = options.logger.child({ component: 'follower', leader: leaderId })
+    const open = () => options.connections.open(leaderId, { signal: this.#closing.signal })
+    this.#remoteTier = new RemoteTier(open, { maxBytes: options.limits.partitionBytesMax })
     this.#running = this.#run()
   }
 
@@ -81,6 +85,7 @@ export class LeaderFetcher {
   async close(): Promise<void> {
     this.#closing.abort()
     this.#connection?.close()
+    this.#remoteTier.close()
     this.#wake?.()
     await this.#running
   }
@@ -132,13 +137,17 @@ export class LeaderFetcher {
   async #take(connection: LeaderConnection, requested: RequestedPartition, response: PartitionResponse): Promise<void> {
     const { partition } = requested
     const { brokerId } = this.#options.identity()
+    let isSuspended = false
     try {
       const bytes = await applyResponse(requested, response, {
         offset: (one, which) => leaderOffset(connection, one, { which, brokerId }),
-        suspend: work => this.#suspend(requested, work),
+        readTiered: one => this.#remoteTier.read(one),
+        suspend: work => {
+          isSuspended = true
+          this.#suspend(requested, work)
+        },
       })
-      if (partition.noteProblem(undefined))
-        this.#logger.info('replication of a partition has resumed', { partition: partition.name })
+      if (!isSuspended) this.#resumed(partition)
       if (bytes === 0) return
       this.#options.flushSoon(partition)
       // A partition that returned data moves to the end, so that it cannot starve the others.
@@ -147,6 +156,11 @@ export class LeaderFetcher {
       if (error instanceof ConnectionError) throw error
       this.#failed(requested, error)
     }
+  }
+
+  #resumed(partition: FollowedPartition): void {
+    if (partition.noteProblem(undefined))
+      this.#logger.info('replication of a partition has resumed', { partition: partition.name })
   }
 
   #failed({ partition, from }: RequestedPartition, error: unknown): void {
@@ -165,7 +179,11 @@ export class LeaderFetcher {
       if (this.#partitions.get(partition) === Number.POSITIVE_INFINITY) this.#partitions.set(partition, 0)
       this.#wake?.()
     }
-    work.catch(error => this.#failed(requested, error)).finally(resume)
+    const succeeded = (): void => {
+      this.#resumed(partition)
+      if (!partition.unavailable) this.#options.flushSoon(partition)
+    }
+    work.then(succeeded, error => this.#failed(requested, error)).finally(resume)
   }
 
   #due(): FollowedPartition[] {

@@ -69,6 +69,9 @@ export async function planRestore(
       warnings.push(...found.warnings.map(warning => `Partition ${partition}: ${warning}.`))
       const { offset, sourceEpoch } = found
       const { logEndOffset: endOffset } = log.state()
+      const refusal =
+        offset < endOffset && (await context.destination.appender.truncationRefusal?.(topic.topicId, partition, offset))
+      if (refusal) throw refuse(refusal)
       return { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
     })
     return { topic, sourceTopic, chain, truncations, warnings }
