@@ -100,6 +100,19 @@ for (const [valueBytes, requests] of [
     ok(Math.max(...fetchedBytes) <= 8 * 1024 * 1024)
   })
 
+test('each read of a shared fetch gets its records in its own memory', async () => {
+  const { client, batch } = cluster()
+  const memories = [Buffer.alloc(1000), Buffer.alloc(1000)]
+  const reads = memories.map((memory, index) => {
+    const allocate = (bytes: number): Buffer => memory.subarray(0, bytes)
+    return client.fetch(1, { topic: `${index + 1}`, partition: 0, offset: 0, maxBytes: 1000, allocate })
+  })
+  for (const [index, { records }] of (await Promise.all(reads)).entries()) {
+    deepEqual(records, batch)
+    equal(records.buffer, memories[index]?.buffer)
+  }
+})
+
 test('lanes open connections on demand, and a timeout fails the requests that wait behind it', async () => {
   const { brokers } = cluster()
   const lanes = new ConnectionLanes(brokers, new ManualClock())

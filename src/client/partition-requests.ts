@@ -172,6 +172,8 @@ export interface FetchRange extends TopicPartition {
   readonly servedBy?: 'leader' | 'any'
   /** The default is read_uncommitted. */
   readonly isolation?: 'read_uncommitted' | 'read_committed' | undefined
+  /** Provides the memory for the records. By default it is new. */
+  readonly allocate?: ((bytes: number) => Buffer) | undefined
 }
 
 export interface Fetched {
@@ -206,6 +208,13 @@ const versionsOf = (range: FetchRange) => {
 const hasWholeBatch = (records: Buffer): boolean =>
   records.length >= 12 && records.length >= 12 + records.readInt32BE(8)
 
+/** A view would keep the whole response in memory. */
+function copyOf(records: Buffer, allocate: (bytes: number) => Buffer = Buffer.allocUnsafe): Buffer {
+  const copy = allocate(records.length)
+  records.copy(copy)
+  return copy
+}
+
 /**
  * Kafka exceeds a size limit only for the first partition of a fetch. The others therefore get at least `roomBytes`.
  * If a first batch may not have fitted, the result is the `roomBytes` for the next attempt.
@@ -229,11 +238,16 @@ export const fetchPartitions: SharedApi<FetchRange & { roomBytes: number }, Fetc
     const request = { maxWaitMs, minBytes, maxBytes, isolationLevel, topics, forgottenTopicsData: [], replicaState: {} }
     const { response, release } = await connection.send(FetchApi, request, { version })
     const names = new Map(topics.map(({ topicId, name }) => [topicId, name]))
-    const results = response.responses.map(({ topic, topicId, partitions }) => ({
-      name: topic || (names.get(topicId) ?? ''),
-      // A view would keep the whole response in memory.
-      partitions: partitions.map(entry => ({ ...entry, records: Buffer.from(entry.records ?? []) })),
-    }))
+    const allocators = new Map(items.map(item => [keyOf(item), item.allocate]))
+    const results = response.responses.map(({ topic, topicId, partitions }) => {
+      const name = topic || (names.get(topicId) ?? '')
+      const own = (entry: (typeof partitions)[number]): Buffer =>
+        copyOf(
+          entry.records ?? Buffer.alloc(0),
+          allocators.get(keyOf({ topic: name, partition: entry.partitionIndex })),
+        )
+      return { name, partitions: partitions.map(entry => ({ ...entry, records: own(entry) })) }
+    })
     release()
     const isThrottled = checked('Fetch', response).throttleTimeMs > 0
     if (isThrottled && results.length === 0) return () => throttled

@@ -1,8 +1,10 @@
 /** Reads the partitions of one Fetch request, and waits up to `maxWaitMs` for data. */
 import type { Clock } from '../core/clock.ts'
+import { ErrorCode } from '../protocol/errors.ts'
 import { boundOf, type FetchQuery, type PartitionSource } from './fetch-query.ts'
 import { awaitNews } from './fetch-wait.ts'
-import { type FetchedPartition, type PartitionRead, readPartition } from './read-partition.ts'
+import { type FetchedPartition, isReplay, type PartitionRead, readPartition, refusedFetch } from './read-partition.ts'
+import { TURN_BYTES_MAX } from './tail/replay-turns.ts'
 
 /**
  * Once a pass over the partitions has taken this long, it reads no more records. On a slow disk or a busy node, the
@@ -11,21 +13,30 @@ import { type FetchedPartition, type PartitionRead, readPartition } from './read
 const READING_MS_MAX = 2000
 /** Reads of one request that are in flight at once. */
 const READS_MAX = 32
+const ABANDONED: PartitionRead = { result: refusedFetch(ErrorCode.REPLICA_NOT_AVAILABLE), snapshot: undefined }
 
 /** Returns one result per target, in request order. A partition's error is part of its result. */
 export async function fetchFromLog(
   source: PartitionSource,
-  query: FetchQuery,
+  requested: FetchQuery,
   clock: Clock,
 ): Promise<FetchedPartition[]> {
+  const turns = isReplay(source, requested) ? source.tails?.replays : undefined
+  const query = turns ? { ...requested, bytesMax: Math.min(requested.bytesMax, TURN_BYTES_MAX) } : requested
+  const readPass = (before?: readonly PartitionRead[]): Promise<PartitionRead[]> => {
+    // A request that held memory while it waits for its turn could deadlock with the one whose turn it is.
+    query.memory?.release()
+    const read = () => readAll(source, query, { clock, before })
+    return turns ? turns.take(read, query.signal).then(reads => reads ?? query.targets.map(() => ABANDONED)) : read()
+  }
   const deadlineMs = clock.monotonicMs() + query.maxWaitMs
-  let reads = await readAll(source, query, { clock })
+  let reads = await readPass()
   for (;;) {
     const remainingMs = deadlineMs - clock.monotonicMs()
     if (remainingMs <= 0 || query.signal.aborted || isComplete(reads, query)) break
     const snapshots = reads.map(read => read.snapshot).filter(snapshot => snapshot !== undefined)
     const news = await awaitNews(snapshots, { query, readBytes: bytesOf(reads), remainingMs, clock })
-    reads = await readAll(source, query, { clock, before: reads })
+    reads = await readPass(reads)
     if (news === 'respond') break
   }
   return reads.map(({ result, snapshot }) => {
@@ -42,11 +53,10 @@ export async function fetchFromLog(
 async function readAll(
   source: PartitionSource,
   query: FetchQuery,
-  { clock, before }: { readonly clock: Clock; readonly before?: readonly PartitionRead[] },
+  { clock, before }: { readonly clock: Clock; readonly before: readonly PartitionRead[] | undefined },
 ): Promise<PartitionRead[]> {
   const reads: PartitionRead[] = []
   const inFlight: Promise<PartitionRead>[] = []
-  query.memory?.release()
   const untilMs = clock.monotonicMs() + READING_MS_MAX
   let bytesLeft = query.bytesMax
   let bytesInFlight = 0

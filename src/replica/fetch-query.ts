@@ -4,6 +4,7 @@ import type { Partition } from './partition.ts'
 import type { Replica } from './replica.ts'
 import type { FollowerSegments } from './replica-peers.ts'
 import type { ResponseMemory } from './response-memory.ts'
+import type { ReplayTurns } from './tail/replay-turns.ts'
 
 export interface FetchTarget {
   readonly topicId: Uuid
@@ -48,6 +49,8 @@ export interface PartitionSource {
   lookupForFollower?(target: FetchTarget, query: FetchQuery): Partition
   /** If absent, followers have this node's `segment.bytes`. */
   readonly followerSegments?: FollowerSegments | undefined
+  /** Absent if the node keeps its logs in full. */
+  readonly tails?: { readonly replays: ReplayTurns } | undefined
   /** Reports a log that cannot be read or written. */
   storageFailed(replica: Replica, error: unknown): void
 }

@@ -83,6 +83,20 @@ export function readPartition(
   }
 }
 
+/** True if a consumer fetches records that only the Kafka brokers have. */
+export function isReplay(source: PartitionSource, query: FetchQuery): boolean {
+  if (!source.tails || ofFollower(query)) return false
+  return query.targets.some(target => {
+    try {
+      const { log } = replicaFor(source, target, query)
+      return target.fetchOffset >= log.logStartOffset && target.fetchOffset < log.tail.startOffset
+    } catch {
+      // The read reports the error.
+      return false
+    }
+  })
+}
+
 function failed(source: PartitionSource, partition: Replica | undefined, error: unknown): PartitionRead {
   if (error instanceof PartitionUnavailable) return refused(error.errorCode)
   if (partition?.unavailable) return refused(partition.unavailable.errorCode)
@@ -114,6 +128,9 @@ async function read(snapshot: ReadSnapshot, target: FetchTarget, limits: Segment
   const { fetchOffset } = target
   const response = responseOf(snapshot, limits.query)
   if (limits.bytesMax <= 0 && !limits.atLeastOneBatch) return response
+  // A broker returns a whole batch whatever the limit is, and the rest of a response may have no room for it.
+  const isRest = !limits.atLeastOneBatch && limits.bytesMax < target.partitionBytesMax
+  if (isRest && fetchOffset < partition.log.tail.startOffset) return response
   const withAborted = response.abortedTransactions !== null
   const within = { ...limits, bytesMax: Math.min(limits.bytesMax, segmentBytesOf(partition, limits)) }
   const found = await readWithin(partition, within, { offset: fetchOffset, maxOffset: bound, withAborted })

@@ -8,6 +8,7 @@ import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
+import type { FrameBuffers } from '../../network/frame-buffers.ts'
 import type { BrokerConnections, OwnConnectionOptions } from '../../replica/broker-connections.ts'
 import { type JoinedSettings, peerSecurity } from './joined-settings.ts'
 
@@ -16,6 +17,8 @@ export interface ClusterConnectionsOptions {
   readonly listener: string
   readonly open: OpenConnection
   readonly image: () => MetadataImage
+  /** The buffer pool for the responses of shared connections. */
+  readonly frames?: FrameBuffers | undefined
 }
 
 type Place = Parameters<OpenConnection>[0]
@@ -48,7 +51,8 @@ export class ClusterConnections implements BrokerConnections {
     // Somebody else who waited for the same lost one was quicker.
     if (present && present !== known && present.address === address.text) return await present.connection
     present?.connection.then(old => old.close()).catch(() => {})
-    const shared = { address: address.text, connection: this.#connect(address.place) }
+    const { frames } = this.#options
+    const shared = { address: address.text, connection: this.#connect(address.place, frames && { frames }) }
     this.#shared.set(brokerId, shared)
     shared.connection.catch(() => this.#shared.get(brokerId) === shared && this.#shared.delete(brokerId))
     return await shared.connection
@@ -102,10 +106,11 @@ export async function clusterConnections(of: {
   readonly file: ReadonlyMap<string, string>
   readonly image: () => MetadataImage
   readonly clock: Clock
+  readonly frames?: FrameBuffers
 }): Promise<ClusterConnections> {
-  const { nodeId, joined, file, image, clock } = of
+  const { nodeId, joined, file, image, clock, frames } = of
   const security = await peerSecurity(joined.brokers, file)
   const clientId = `lockstep-${nodeId}`
   const open = quorumConnections({ clientId, security, clock, timeoutMs: CONNECT_MS, requestTimeoutMs: REQUEST_MS })
-  return new ClusterConnections({ listener: joined.brokers.name, open, image })
+  return new ClusterConnections({ listener: joined.brokers.name, open, image, frames })
 }

@@ -3,6 +3,7 @@ import { BrokerClient } from '../../client/broker-client.ts'
 import type { Clock } from '../../core/clock.ts'
 import { forwardingConfigs, hasSizeLimit, missingConfigs } from '../../destination/joined/fence-values.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { FrameBuffers } from '../../network/frame-buffers.ts'
 import type { ReplicaSet } from '../../replica/replica-set.ts'
 import type { TailPeers } from '../../replica/tail/tailed-replica.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
@@ -13,6 +14,7 @@ import { clusterConnections } from './cluster-connections.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 
 const INTERNAL_TOPICS = /^__(lockstep_.*|consumer_offsets|transaction_state|share_group_state)$/
+const IDLE_FRAME_BYTES_MAX = 32 * 1024 * 1024
 
 /** Undefined if the node has no limit. */
 export async function openTailPeers(
@@ -21,7 +23,8 @@ export async function openTailPeers(
   startup: Startup,
 ): Promise<TailPeers | undefined> {
   if (bytesMax === undefined) return undefined
-  const connections = await clusterConnections({ nodeId, joined, file, image, clock })
+  const frames = new FrameBuffers({ idleBytesMax: IDLE_FRAME_BYTES_MAX, clock })
+  const connections = await clusterConnections({ nodeId, joined, file, image, clock, frames })
   startup.onStop('connections for older records', () => connections.close())
   return {
     bytesMax,

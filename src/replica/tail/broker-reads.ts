@@ -65,13 +65,14 @@ export class BrokerReads {
    */
   read(replica: TailedReplica, request: ReadRequest, brokers?: readonly number[]): Promise<Batches> {
     const { topic, topicId, index: partition, log } = replica
-    const { offset, maxOffset, withAborted } = request
+    const { offset, maxOffset, withAborted, allocate } = request
     const { client } = this.#options
     const maxBytes = Math.min(request.maxBytes, READ_BYTES_MAX)
     const isolation = withAborted ? 'read_committed' : 'read_uncommitted'
     return this.#atAny(replica, brokers, async (broker, signal) => {
       const tailOffset = log.tail.startOffset
-      const fetched = await client.fetch(broker, { topic, topicId, partition, offset, maxBytes, isolation }, signal)
+      const range = { topic, topicId, partition, offset, maxBytes, isolation, allocate } as const
+      const fetched = await client.fetch(broker, range, signal)
       const { records, abortedTransactions = [] } = fetched
       // A truncation lowers the tail, and the broker may not have applied it yet.
       const end = Math.min(tailOffset, log.tail.startOffset)

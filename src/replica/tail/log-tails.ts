@@ -13,6 +13,7 @@ import { BrokerReads } from './broker-reads.ts'
 import { FollowerRead, type FollowerReadParts } from './follower-read.ts'
 import { LocalLimit, type LocalLimitOptions } from './local-limit.ts'
 import { RemovedTombstones } from './removed-tombstones.ts'
+import { ReplayTurns } from './replay-turns.ts'
 import { findTailStart, type LeaderEnd } from './tail-start.ts'
 import type { TailedReplica, TailPeers } from './tailed-replica.ts'
 import { WholeLog } from './whole-log.ts'
@@ -44,6 +45,7 @@ const POLL_MS = 20
 export class LogTails {
   readonly limit: LocalLimit
   readonly brokers: BrokerReads
+  readonly replays: ReplayTurns
   readonly #options: LogTailsOptions
   readonly #readParts: FollowerReadParts
   readonly #reads = new Map<TailedReplica, Map<number, FollowerRead>>()
@@ -56,6 +58,7 @@ export class LogTails {
     this.#options = options
     this.limit = new LocalLimit(options)
     this.brokers = new BrokerReads(options)
+    this.replays = new ReplayTurns(clock)
     const memory = new ByteBudget(READ_AHEAD_BYTES)
     this.#readParts = {
       brokers: this.brokers,
