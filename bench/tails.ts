@@ -6,11 +6,15 @@
  *
  * `--copies` measures only the first copy, in so many pairs with alternating order.
  *
+ * `--replay CLIENTS` measures the latency of a live mirror, while so many old clients replay the large one through the
+ * node. `--profile` adds the node's CPU profile of that time.
+ *
  * It needs six times the mirror's size on disk.
  */
 import { ok, strictEqual } from 'node:assert/strict'
-import { rm } from 'node:fs/promises'
-import { loadavg } from 'node:os'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { loadavg, tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
 import { parseArgs } from 'node:util'
 import { eventually } from '../test/support/eventually.ts'
 import { peakWhile } from '../test/support/hostile/node-memory.ts'
@@ -20,10 +24,13 @@ import type { LockstepNode } from '../test/support/lockstep-process.ts'
 import { Opened } from '../test/support/opened.ts'
 import { partitionsAt } from '../test/support/scenarios/broker-view.ts'
 import { writeSecretKey } from '../test/support/security/secret-key-file.ts'
-import { type Backlog, fillTopic } from './mirror/backlog.ts'
+import { type Backlog, backlogRecords, fillTopic } from './mirror/backlog.ts'
 import { ClusterClient } from './mirror/cluster-client.ts'
-import { copyRate } from './mirror/copy-rate.ts'
+import { copyRate, cpuSecondsOf } from './mirror/copy-rate.ts'
+import { measureLatencies } from './mirror/latency.ts'
 import { mirrorTopic } from './mirror/lockstep-side.ts'
+import { topSelfTimes } from './mirror/profile.ts'
+import { whileReplaying } from './mirror/replay.ts'
 
 const { values } = parseArgs({
   options: {
@@ -32,6 +39,8 @@ const { values } = parseArgs({
     partitions: { type: 'string', default: '8' },
     only: { type: 'string' },
     copies: { type: 'string' },
+    replay: { type: 'string' },
+    profile: { type: 'boolean', default: false },
   },
 })
 const version = '4.3.1'
@@ -60,7 +69,8 @@ try {
   const client = await opened.add(ClusterClient.connect(source.bootstrap))
   const size = { partitions, recordsPerBatch: 16, bytes: Number(values.megabytes) * 1e6 }
   const backlog = await fillTopic(client, 'large', size)
-  for (let pair = 0; pair < Number(values.copies ?? 1); pair++) {
+  if (values.replay !== undefined) await measureReplays(source, client, backlog)
+  for (let pair = 0; pair < Number(values.copies ?? (values.replay === undefined ? 1 : 0)); pair++) {
     const rates: Record<string, number> = {}
     for (const kind of pair % 2 === 0 ? ['tail', 'full'] : ['full', 'tail'])
       if ((values.only ?? kind) === kind)
@@ -167,4 +177,65 @@ async function fromKafkaLeader(site: Site): Promise<number> {
   await eventually(isDown(2), LONG)
   await new Promise(resolve => setTimeout(resolve, 2000))
   return await addReplicas(site)
+}
+
+async function measureReplays(source: KafkaCluster, client: ClusterClient, backlog: Backlog): Promise<void> {
+  for (const kind of ['tail', 'full'].filter(each => (values.only ?? each) === each)) {
+    const own = new Opened()
+    try {
+      console.log(kind === 'tail' ? `Limit of ${values.limit} MB` : 'Full copy')
+      const cluster = await own.add(
+        KafkaCluster.start({ version, properties: { 'broker.session.timeout.ms': '30000' } }),
+      )
+      const properties = {
+        'lockstep.secret.key.file': await writeSecretKey(own),
+        ...(kind === 'tail' && { 'lockstep.log.local.max.bytes': String(Number(values.limit) * 1e6) }),
+      }
+      const folder = await mkdtemp(joinPath(tmpdir(), 'lockstep-bench-profile-'))
+      await own.add(Promise.resolve({ close: () => rm(folder, { recursive: true }) }))
+      const env = values.profile ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}` } : {}
+      const node = await own.add(startJoinedNode(cluster, { properties, env, deadlineMs: LONG.timeoutMs }))
+      const broker = await own.add(ClusterClient.connect(cluster.bootstrap))
+      await eventually(() => node.rest.call('GET', '/links'))
+      const topic = await mirrorTopic(node, source, { topic: backlog.topic, run: 0 })
+      await copyRate({
+        backlog,
+        ends: () => broker.replicaEnds(topic, partitions),
+        pids: [],
+        failure: () => node.output,
+      })
+
+      // The measurement reads a topic from its start, so each needs its own.
+      const liveMirror = async (live: string) => {
+        await client.createTopic(live, 1)
+        const mirror = await mirrorTopic(node, source, { topic: live, run: live })
+        const readers = [{ bootstrap: cluster.bootstrap, topic: mirror, replicasOf: 1 }]
+        const plan = { topic: live, partitions: 1, recordsPerSecond: 100, seconds: 8, readers }
+        return async () => {
+          const [{ p50 = Number.NaN, p99 = Number.NaN } = {}] = await measureLatencies(source.bootstrap, plan)
+          return `p50 ${p50.toFixed(0)} ms, p99 ${p99.toFixed(0)} ms`
+        }
+      }
+      const [alone, crowded] = [await liveMirror(`${kind}-alone`), await liveMirror(`${kind}-crowded`)]
+      console.log(`  live mirror alone      ${await alone()}`)
+      const now = () => ({ us: Number(process.hrtime.bigint() / 1000n), cpuSeconds: cpuSecondsOf(node.pid ?? 0) })
+      const began = now()
+      // The second half could lie in the tail.
+      const endOffset = backlogRecords(backlog) / partitions / 2
+      const plan = { bootstrap: node.bootstrap, topic, partitions, endOffset, clients: Number(values.replay) }
+      const [latency, bytes] = await whileReplaying(plan, crowded)
+      const ended = now()
+      const cost = ((ended.cpuSeconds - began.cpuSeconds) * 1e9) / bytes
+      console.log(`  during the replay      ${latency}`)
+      console.log(
+        `  replay                 ${(bytes / (ended.us - began.us)).toFixed(0)} MB/s, ${cost.toFixed(2)} CPU s/GB`,
+      )
+      if (!values.profile) continue
+      await node.stop()
+      for (const { where, share } of await topSelfTimes(folder, [{ beganUs: began.us, endedUs: ended.us }]))
+        console.log(`    ${(100 * share).toFixed(1).padStart(5)}%  ${where}`)
+    } finally {
+      await own.close()
+    }
+  }
 }
