@@ -151,6 +151,8 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     const [firstKept = -1] = await searchHistory(there, 'kept', [Date.now() - 3 * DAY_MS])
     ok(start <= firstKept, `${start} is above the first offset within the retention, ${firstKept}`)
     strictEqual((await verifyMirrors(node, 'archive', ['kept'])).outcome, 'EQUAL')
+    const { body } = await node.rest.request('GET', '/metrics')
+    match(String(body), /^lockstep_deleted_offsets_total\{reason="retention_time"\} [1-9]/m)
 
     await here.deleteRecords('kept', { 0: -1 })
     strictEqual((await verifyMirrors(node, 'archive', ['kept'])).outcome, 'INCOMPLETE')

@@ -125,6 +125,8 @@ test('a mirror with a retention of its own is shortened by it on every replica, 
   strictEqual(await topicConfigAt(cluster.node(1).address, 'readings', 'retention.bytes'), '-1')
   strictEqual(await topicConfigAt(first.bootstrap, 'readings', 'retention.bytes'), '1500000')
   strictEqual((await there.describe('readings')).partitions[0]?.logStart, 0)
+  const { body } = await first.rest.request('GET', '/metrics')
+  match(String(body), /^lockstep_deleted_offsets_total\{reason="(retention_size|leader_log_start)"\} [1-9]/m)
 })
 
 test("a batch above the mirror's segment.bytes reaches every replica, also if the link syncs that config", {

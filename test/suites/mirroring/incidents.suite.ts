@@ -121,6 +121,8 @@ test('retention overtakes paused mirrors: one follows it, one keeps its history,
     await owner.waitForStatus(topic, 'ACTIVE')
   }
   strictEqual(await incidents('out_of_range'), 2)
+  const { body } = await node.rest.request('GET', '/metrics')
+  match(String(body), /^lockstep_deleted_offsets_total\{reason="source_log_start"\} [1-9]/m)
 })
 
 test('DeleteRecords overtakes paused mirrors in the middle of a batch, also one that has nothing left', {
