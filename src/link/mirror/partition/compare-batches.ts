@@ -6,7 +6,7 @@
 import { type BatchHeader, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
-import type { LogComparison, ReadableLog, SourceCluster } from '../../ports/index.ts'
+import { type LogComparison, type ReadableLog, type SourceCluster, SourceError } from '../../ports/index.ts'
 import { compareRecordRange, isSameBytes, type RangeComparison } from './match-records.ts'
 
 /** The two copies of one partition. */
@@ -42,7 +42,10 @@ export async function queryBounds({
 }: Omit<BothCopies, 'log' | 'comparison'>): Promise<SourceBounds> {
   const request = async (spec: 'earliest' | 'latest') => {
     const response = await source.listOffsets(sourceTopic, [partition], { spec, isolation: 'read_uncommitted', signal })
-    return response.get(partition) ?? 0
+    const offset = response.get(partition)
+    // A source that seemed to end at 0 would permit the truncation of the whole mirror.
+    if (offset === undefined) throw new SourceError('retriable', `the source returned no ${spec} offset`)
+    return offset
   }
   return { earliest: await request('earliest'), latest: await request('latest') }
 }
