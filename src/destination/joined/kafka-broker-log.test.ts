@@ -76,6 +76,16 @@ test('it is read up to its high watermark, and what is above that can be asked f
   await rejects(log.readBatches({ offset: 7, maxBytes: 1 }), /Fetch for orders-0 failed: OFFSET_OUT_OF_RANGE/)
 })
 
+test('a read fails if a client quota empties its response [quota: joined]', async () => {
+  const { brokers, open } = fixture([batchAt(0, 3)])
+  const log = await open()
+  brokers.responses.set(2, {
+    ...brokers.responses.get(2),
+    FetchRequest: () => ({ throttleTimeMs: 100, responses: [] }),
+  })
+  await rejects(log.readBatches({ offset: 0, maxBytes: 1000 }), /no records of orders-0 at offset 0.*client quota/)
+})
+
 test('it counts as compacted where its policy says so and something is missing in it', async () => {
   const thin = [batchAt(0, 3), batchAt(5, 2)]
   const compactedTo = async (batches: readonly Buffer[], policy: string) =>

@@ -229,6 +229,14 @@ test('a foreign record before a batch fails the mirror with both offsets', async
   )
 })
 
+test('a read of the mirror fails if a client quota empties its response [quota: client]', async () => {
+  const { fixture, node, kafka } = await mirrored('rr')
+  const mirror = await fixture.result(node.appender.open(TOPIC_ID, 0))
+  kafka.throttlesFetches = true
+  const read = mirror.readBatches({ offset: 0, maxBytes: 1000 })
+  await assert.rejects(fixture.result(read), /no records of orders-0 at offset 0.*client quota/)
+})
+
 test('a foreign record in an idle log fails the mirror, until the operator has deleted the records', async () => {
   const { fixture, node, log } = await mirrored('rr')
   fixture.writeForeign()

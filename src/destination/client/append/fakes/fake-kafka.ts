@@ -65,6 +65,8 @@ export class FakeKafka {
   readonly requests: string[] = []
   faultOf: (api: string) => Fault | undefined = () => undefined
   allowsMarkers = true
+  /** A client quota leaves every Fetch response without partitions. */
+  throttlesFetches = false
   readonly #clock: Clock
   readonly #random: Random
   readonly #handlers: ReadonlyMap<number, Handler>
@@ -210,6 +212,7 @@ export class FakeKafka {
         return { topics: [{ name: TOPIC, partitions }] }
       }),
       handler(FetchApi, 10, ({ topics }, served) => {
+        if (this.throttlesFetches) return { throttleTimeMs: 100, responses: [] }
         const partitions = topics
           .flatMap(topic => topic.partitions)
           .map(({ partition: partitionIndex, currentLeaderEpoch, fetchOffset, partitionMaxBytes }) => ({
