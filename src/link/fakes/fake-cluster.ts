@@ -163,7 +163,9 @@ export class FakeCluster {
     const open = (topicId: Uuid, partition: number) => this.#openLog(process, topicId, partition)
     const openLog = async (topicId: Uuid, partition: number) => {
       const log = await open(topicId, partition)
-      return this.topics.get(topicId)?.logs[partition]?.isLedByKafka ? ledByKafka(log) : log
+      const { isLedByKafka, isUnreachable } = this.topics.get(topicId)?.logs[partition] ?? {}
+      if (isUnreachable) throw new Error(`the leader of partition ${partition} does not respond`)
+      return isLedByKafka ? ledByKafka(log) : log
     }
     const truncate = async (topicId: Uuid, partition: number, offset: number, evidence: TruncationEvidence) => {
       const log = await open(topicId, partition)

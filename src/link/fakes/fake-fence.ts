@@ -50,6 +50,8 @@ export class FakeFence {
   /** The partitions of writable topics that the nodes still lead. */
   readonly kept = new Map<Uuid, readonly number[]>()
   lacksAllow = false
+  /** Called when the other partitions of a topic go to the Kafka brokers. */
+  onKept: (topicId: Uuid, partitions: readonly number[]) => void = () => {}
   obsoleteAllows: readonly AclBinding[] = []
   /** The topics whose release was asked to keep the ALLOW entry. */
   readonly keptAllows = new Set<Uuid>()
@@ -142,7 +144,7 @@ export class FakeFence {
       unstage: ({ topicId, keptPartitions = [] }) =>
         process.effect('unstage', () => {
           this.taken.delete(topicId)
-          this.kept.set(topicId, [...keptPartitions])
+          this.#keep(topicId, [...keptPartitions])
         }),
       blockWrites: topicId => process.effect('block writes', () => this.#close(topicId)),
       takeOver: topicId =>
@@ -164,7 +166,7 @@ export class FakeFence {
       plan: topicId => `plan of ${topicId}`,
       complete: ({ topicId, configs, keptAcls = [], keptPartitions = [] }) =>
         process.effect('hand over', () => {
-          this.kept.set(topicId, [...keptPartitions])
+          this.#keep(topicId, [...keptPartitions])
           if (keptAcls.includes('allow')) this.keptAllows.add(topicId)
           const name = this.#topics.get(topicId)?.name ?? ''
           this.acls.set(name, this.acls.get(name)?.filter(acl => keptAcls.includes(acl)) ?? [])
@@ -180,6 +182,11 @@ export class FakeFence {
           return this.warnings
         }),
     }
+  }
+
+  #keep(topicId: Uuid, partitions: readonly number[]): void {
+    this.kept.set(topicId, partitions)
+    this.onKept(topicId, partitions)
   }
 
   #compress(topicId: Uuid, value: string | undefined): void {

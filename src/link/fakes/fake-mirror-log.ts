@@ -43,6 +43,8 @@ export class FakePartition {
   isLedByKafka = false
   /** It ends when the log is truncated to it. */
   lostRange: LostRange | undefined
+  /** Its leader does not respond to the link coordinator. */
+  isUnreachable = false
   /** The result of every append while it is set. */
   refusal: Exclude<AppendResult, { kind: 'appended' }> | undefined
 

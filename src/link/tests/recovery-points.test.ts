@@ -315,6 +315,32 @@ test('the records of a recovery point survive a power failure', async () => {
   deepEqual([fixture.offsetOf(), fixture.boundsOf('invoices')], [400, [0, 400]])
 })
 
+test('a log that cannot be read holds the recovery point back', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.stalled.add('invoices')
+  fixture.cluster.unreachable.add('invoices')
+  fixture.work(300)
+  await fixture.pass(65)
+  fixture.cluster.unreachable.clear()
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a recovery point is stored although the first attempt fails', async () => {
+  const fixture = await lagging()
+  fixture.process.failNext('append state', new Error('the state topic has no leader'))
+  fixture.source.stalled.clear()
+  await fixture.mirrorAll()
+  // No later round can make up for the failed write.
+  fixture.loseSource()
+  await fixture.pass(10)
+  fixture.process.failNext('append state', undefined)
+  await fixture.pass(65)
+  await fixture.start()
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 400)
+})
+
 test('a failover finishes although a group cannot be rewound, and names it', async () => {
   const fixture = await lagging()
   fixture.loseSource()

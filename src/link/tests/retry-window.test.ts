@@ -5,14 +5,25 @@ import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
+import { decodeStateRecord, mirrorStateRecord } from '../state/records/record-codec.ts'
 import { entryState, transition } from '../state/transition.ts'
 
 const records = [{ timestamp: 1000n, key: null, value: null }]
-const batch = (producerId: bigint, baseSequence: number, baseOffset: number) =>
-  buildBatch({ records, baseOffset, leaderEpoch: 0, producerId, producerEpoch: 0, baseSequence })
+const batch = (producerId: bigint, baseSequence: number, baseOffset: number, producerEpoch = 0) =>
+  buildBatch({ records, baseOffset, leaderEpoch: 0, producerId, producerEpoch, baseSequence })
 
-/** Producer 4 has written through partitions 0 and 1 of three. */
-async function failedOver(configs: Record<string, string> = {}) {
+/** Stores a record that only a second cluster could otherwise bring about. */
+async function restartWith(fixture: EngineFixture, change: (record: MirrorRecord) => MirrorRecord): Promise<void> {
+  await fixture.engine.stop()
+  const { stateRecords } = fixture.cluster
+  const last = stateRecords.map(record => decodeStateRecord(record)).findLast(({ kind }) => kind === 'mirror')
+  ok(last?.kind === 'mirror')
+  stateRecords.push(mirrorStateRecord(change(last.record)))
+  await fixture.start()
+}
+
+/** Producer 4 has written through partitions 0 and 1 of three. `convertedMs` is the time of an earlier restore. */
+async function failedOver(configs: Record<string, string> = {}, convertedMs?: number) {
   const fixture = new EngineFixture({ canTruncate: true })
   fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
   await fixture.start()
@@ -22,13 +33,16 @@ async function failedOver(configs: Record<string, string> = {}) {
   await fixture.engine.createMirror('west', mirrorRequest('orders'))
   const topic = fixture.cluster.topicNamed('orders')
   ok(topic)
-  for (const source of partitions.slice(0, 2)) source.append(batch(forwardedProducerId(topic.topicId, 4n) ?? -1n, 0, 0))
+  if (convertedMs !== undefined) await restartWith(fixture, record => ({ ...record, convertedMs }))
+  const key = forwardingKeyOf({ topicId: topic.topicId, ...(convertedMs !== undefined && { convertedMs }) })
+  for (const source of partitions.slice(0, 2)) source.append(batch(forwardedProducerId(key, 4n) ?? -1n, 0, 0))
   await fixture.mirrorAll()
   const selection = { names: ['orders'] }
   const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
   return {
     fixture,
     row,
+    topic,
     kept: () => fixture.cluster.fence.kept.get(topic.topicId),
     isOpen: () => fixture.engine.forwarding.keyInRetryWindow(topic.topicId) !== undefined,
     write(partition: number, ...sequences: number[]): void {
@@ -76,6 +90,62 @@ test('the window of a silent producer survives a restart, and ends on time', asy
   deepEqual([kept(), isOpen()], [[0, 1], true])
   await wait(2)
   deepEqual([kept(), isOpen()], [[], false])
+  await fixture.engine.stop()
+})
+
+test('a partition whose leader does not respond stays on the nodes', async () => {
+  const { fixture, topic, kept, isOpen, wait } = await failedOver()
+  for (const log of topic.logs.slice(0, 2)) log.isUnreachable = true
+  await wait(3)
+  deepEqual([kept(), isOpen()], [[0, 1], true])
+  await fixture.engine.stop()
+})
+
+test('a partition leaves the nodes when its producer begins a new epoch', async () => {
+  const { fixture, topic, kept, wait } = await failedOver()
+  topic.logs[0]?.append(batch(4n, 0, 1, 1))
+  await wait(2)
+  deepEqual(kept(), [1])
+  await fixture.engine.stop()
+})
+
+test('the window lasts until its last reassignment has succeeded', async () => {
+  const { fixture, isOpen, write, wait } = await failedOver()
+  fixture.cluster.fence.onKept = () => {
+    throw new Error('the controller does not respond')
+  }
+  for (const partition of [0, 1]) write(partition, 1, 2, 3, 4, 5)
+  await wait(3)
+  equal(isOpen(), true)
+  fixture.cluster.fence.onKept = () => {}
+  await wait(10)
+  equal(isOpen(), false)
+  await fixture.engine.stop()
+})
+
+test('a partition that is added in the window is not reassigned by a plan that lacks it', async () => {
+  const { fixture, topic, kept, wait } = await failedOver()
+  fixture.cluster.growTopic(topic.topicId, 4)
+  await wait(2)
+  deepEqual(kept(), [0, 1, 3])
+  await fixture.engine.stop()
+})
+
+test('a mirror that was restored has a window for the producers of its new forwarding key', async () => {
+  const { fixture, kept, isOpen, wait } = await failedOver({}, 7)
+  await wait(2)
+  deepEqual([kept(), isOpen()], [[0, 1], true])
+  await fixture.engine.stop()
+})
+
+test('the window ends without a reassignment when another link mirrors the topic', async () => {
+  const { fixture, kept, wait } = await failedOver()
+  await fixture.engine.createLink(linkRequest('east'), { validateOnly: false, validateLink: true })
+  const { linkId } = fixture.engine.describeLink('east')
+  await restartWith(fixture, ({ retryWindow: _window, ...record }) => ({ ...record, linkId, state: 'PAUSED' }))
+  await wait(2)
+  const [last] = fixture.engine.describeHistory('west', 'orders')
+  deepEqual([kept(), last?.event, last?.reason], [[0, 1], 'retryWindowEnded', 'another link has taken the topic over'])
   await fixture.engine.stop()
 })
 

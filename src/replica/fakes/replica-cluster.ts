@@ -69,6 +69,8 @@ export class ReplicaCluster {
   findsNothing = (_timestamp: bigint): boolean => false
   /** Brokers whose client quota empties the responses to a node's fetches of dropped records. */
   readonly throttling = new Set<number>()
+  /** While it is false, images lack the topic. A broker does not distrust the log of a topic that is created later. */
+  hasTopic = true
   /** By broker id. */
   readonly delays = new Map<number, Delays>()
   readonly #options: ReplicaClusterOptions
@@ -254,9 +256,9 @@ export class ReplicaCluster {
   #image(): MetadataImage {
     const image = emptyImage(this.#clusterId)
     const topics = image.topics.edit()
-    topics.set(TOPIC_ID, { name: TOPIC, id: TOPIC_ID, partitions: [...this.#partitions] })
+    if (this.hasTopic) topics.set(TOPIC_ID, { name: TOPIC, id: TOPIC_ID, partitions: [...this.#partitions] })
     const topicIds = image.topicIds.edit()
-    topicIds.set(TOPIC, TOPIC_ID)
+    if (this.hasTopic) topicIds.set(TOPIC, TOPIC_ID)
     const brokers = new Map(
       this.#members.map(({ id, epoch, fenced }) => [
         id,

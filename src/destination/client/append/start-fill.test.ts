@@ -1,0 +1,69 @@
+/** The fillers below a start offset: no consumer may be left with one, whenever the fill is interrupted. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { isControl } from '../../../protocol/batches/batch-header.ts'
+import { TOPIC_ID } from './fakes/fake-kafka.ts'
+import { MirrorFixture, REQUEST_TIMEOUT_MS } from './fakes/mirror-fixture.ts'
+
+function startingAt(startOffset: number) {
+  const fixture = new MirrorFixture()
+  fixture.startOffset = startOffset
+  fixture.batchBytesMax = 1_000_000
+  fixture.produce('rr')
+  return { fixture, kafka: fixture.kafka, log: fixture.kafka.partition(0) }
+}
+
+test('the next owner deletes the fillers of a node that has died between the fill and the deletion', async () => {
+  const { fixture, kafka, log } = startingAt(70)
+  const first = fixture.assign()
+  kafka.faultOf = api => {
+    if (api !== 'DeleteRecords' || log.logEnd < 70) return undefined
+    fixture.kill(first)
+    return { kind: 'drop' }
+  }
+  await fixture.until(() => first.tenure === undefined)
+  kafka.faultOf = () => undefined
+  const second = fixture.addNode()
+  const fillers = await fixture.result(second.appender.visibleFillers(TOPIC_ID, 0))
+  assert.deepEqual([log.logStart, fillers], [0, { kind: 'start-offset', endOffset: 70 }])
+  await fixture.caughtUp(fixture.assign(second, { isClean: false }))
+  fixture.assertExact()
+  assert.equal(log.logStart, 70)
+})
+
+test("fillers are older than the source's first record, so that no search by time ends at one", async () => {
+  const { fixture, log } = startingAt(70)
+  fixture.assign()
+  await fixture.until(() => log.logEnd > 0, 1)
+  assert.equal(log.batches[0]?.header.maxTimestamp, BigInt((fixture.source[0]?.timestamp ?? 0) - 1))
+})
+
+test('a long fill deletes its fillers as it goes, but keeps the batch from which a new replica learns the producer', async () => {
+  const { fixture, log } = startingAt(1e9)
+  const node = fixture.assign(fixture.addNode({ fillOffsetsPerSecond: 1e9 }))
+  await fixture.until(() => log.logStart > 0, 1)
+  fixture.kill(node)
+  assert.equal(log.logEnd - log.logStart, 1)
+})
+
+test('a stop that ends a fill early waits for a delayed batch of fillers, and deletes it', async () => {
+  const { fixture, kafka, log } = startingAt(1_000_000)
+  fixture.policy = { gaps: 'none', tombstones: false }
+  const node = fixture.assign(fixture.addNode({ fillOffsetsPerSecond: 1024 }))
+  await fixture.until(() => log.logEnd > 0)
+  let isDelayed = false
+  kafka.faultOf = api => {
+    if (api !== 'Produce' || isDelayed) return undefined
+    isDelayed = true
+    node.mirroring.abort()
+    return { kind: 'delay', ms: 2000 }
+  }
+  await fixture.until(() => isDelayed, 1)
+  const finish = () => fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 })).catch(() => undefined)
+  for (let attempts = 0; !(await finish()); attempts++) {
+    assert(attempts < 100, 'the stop does not complete')
+    await fixture.clock.advance(200)
+  }
+  await fixture.clock.advance(2 * REQUEST_TIMEOUT_MS)
+  assert.deepEqual([log.logEnd, log.batches.filter(({ header }) => !isControl(header)).length], [2048, 0])
+})
