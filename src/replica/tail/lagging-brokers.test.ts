@@ -1,12 +1,16 @@
 /** A node with a tail relies on brokers that are in sync, but behind it or under a client quota. */
 import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ManualClock } from '../../core/fakes/manual-clock.ts'
+import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { BROKERS, dated, Mirror } from '../fakes/tailed-mirror.ts'
+import { ReplicaCluster } from '../fakes/replica-cluster.ts'
+import { BROKERS, dated, LIMIT, Mirror } from '../fakes/tailed-mirror.ts'
 import { MirrorWriter } from '../mirror-writer.ts'
+import { Partition } from '../partition.ts'
 
 const PRODUCER = { producerId: 7n, producerEpoch: 0 }
 
@@ -42,6 +46,32 @@ test('a full node keeps the records that the brokers have yet to fetch', async (
   }
   ok(tail.isPartial)
   await mirror.cluster.close()
+})
+
+test('a full node keeps its oldest segment while the last record in it is not committed', async () => {
+  const clock = new ManualClock()
+  const assignments = [
+    [1001, 1],
+    [1001, 2],
+  ]
+  const brokers = [1001, ...BROKERS]
+  const cluster = new ReplicaCluster({ clock, random: seededRandom(1), brokers, assignments, localBytesMax: LIMIT })
+  for (const id of brokers) await cluster.start(id)
+  await clock.advance(3000)
+  const [idle, busy, replicas] = [cluster.replica(1001, 0), cluster.replica(1001, 1), cluster.replicas(1001)]
+  ok(idle instanceof Partition && busy instanceof Partition && replicas)
+  const append = async (partition: Partition, build: (offset: number) => Buffer): Promise<void> => {
+    const { log, leaderEpoch } = partition
+    const endOffset = log.logEndOffset
+    await new MirrorWriter(partition, replicas).append(build(endOffset), { endOffset, leaderEpoch })
+    await clock.advance(10)
+  }
+  await append(idle, transactional)
+  cluster.delays.set(1, { fetchMs: 1500 })
+  await append(idle, transactional)
+  for (let count = 0; count < 10; count++) await append(busy, several(4, dated))
+  deepStrictEqual([idle.highWatermark, idle.log.tail.isPartial, busy.log.tail.isPartial], [1, false, true])
+  await cluster.close()
 })
 
 test('a new leader does not take the open transactions of a broker that is behind it', async () => {
