@@ -5,6 +5,7 @@ import { offsetFromWire } from '../core/offset.ts'
 import type { RegisterBrokerRecord } from '../protocol/metadata-records/00-register-broker.ts'
 import type { BrokerRegistrationChangeRecord } from '../protocol/metadata-records/17-broker-registration-change.ts'
 import type { RegisterControllerRecord } from '../protocol/metadata-records/27-register-controller.ts'
+import { LOCKSTEP_LISTENER } from './lockstep-nodes.ts'
 import type { BrokerImage, ControllerImage, EndpointImage, FeatureRange, MetadataImage } from './metadata-image.ts'
 import { MetadataReplayError } from './replay-error.ts'
 
@@ -19,7 +20,14 @@ export class BrokerChanges {
   }
 
   register(record: RegisterBrokerRecord): void {
+    const before = (this.#brokers ?? this.#base.brokers).get(record.brokerId)
+    const replacesKafkaBroker =
+      before?.incarnationId === record.incarnationId
+        ? before.replacesKafkaBroker
+        : before?.listeners.has(LOCKSTEP_LISTENER) === false &&
+          record.endPoints.some(({ name }) => name === LOCKSTEP_LISTENER)
     this.#set({
+      ...(replacesKafkaBroker && { replacesKafkaBroker }),
       id: record.brokerId,
       epoch: offsetFromWire(record.brokerEpoch),
       incarnationId: record.incarnationId,

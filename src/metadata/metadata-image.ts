@@ -37,6 +37,8 @@ export interface BrokerImage {
   readonly logDirs: readonly Uuid[]
   /** Null: the record version did not say. */
   readonly cordonedLogDirs: readonly Uuid[] | null
+  /** This incarnation is a Lockstep node that took the id from a Kafka broker. A snapshot does not show that. */
+  readonly replacesKafkaBroker?: true
 }
 
 /** A registered KRaft controller (record 27). */

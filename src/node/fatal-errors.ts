@@ -17,7 +17,10 @@ export function endOnFatalErrors(logger: Logger): void {
 }
 
 /** Ends the process without a shutdown, because the cluster would attribute its requests to the other process. */
-export function endAsDuplicate(logger: Logger, nodeId: number): never {
-  logger.error('another process has registered with this node.id; give each node its own id', { nodeId })
+export function endAsDuplicate(logger: Logger, nodeId: number, problem: string | undefined): never {
+  logger.error('another process has registered with this node.id; give each node its own id', {
+    nodeId,
+    ...(problem && { problem }),
+  })
   process.exit(EXIT_CODE)
 }

@@ -12,6 +12,7 @@ import { type ClusterScan, hasTopicWildcard, scanCluster } from './scan/cluster-
 import { deniesAnyTopic, destinationGrants, sourceGrants } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
 import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
+import { freeIdBlock, usedIds } from './scan/used-ids.ts'
 
 const REST_PORT = 8090
 
@@ -52,6 +53,7 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     choice,
     estimates: estimate(whole, basis),
     nodes: request.nodes.length > 0 ? request.nodes : [{ host: ownHost(choice, destination), restPort: REST_PORT }],
+    idBlock: freeIdBlock(destination && choice.mode === 'joined' ? await usedIds(destination) : []),
     grants: { source: ofSource, destination: ofDestination },
     syncsAcls: hasAuthorizer(source) && hasAuthorizer(destination),
     blocksWrites,

@@ -9,6 +9,7 @@ import { grantOptions } from './files/grant-script.ts'
 import { propertiesText } from './files/node-properties.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
+import { freeIdBlock, usedIds } from './scan/used-ids.ts'
 
 const topic = (more: Partial<TopicInventory> = {}): TopicInventory => ({
   name: 'orders',
@@ -69,6 +70,23 @@ test('a destination that no node can join gets client mode, with the reason', ()
     match(choice.reason, reason)
     throws(() => chooseMode({ ...RECOVERY, mode: 'joined' }, facts(destination)), /use --mode client/)
   }
+})
+
+test('the nodes get ids above those of stopped brokers and of controllers', async () => {
+  const blockWith = async (response: object, replicaNodes = [1]): Promise<number> => {
+    const pool = { sendToAny: async () => ({ response: { brokers: [], topics: [], ...response } }) }
+    const seen = {
+      access: { cluster: { kafka: { pool } } },
+      brokers: [{ id: 1 }],
+      topics: [{ partitions: [{ replicaNodes }] }],
+    }
+    return freeIdBlock(await usedIds(cluster({}, seen as unknown as ClusterScan)))
+  }
+  strictEqual(await blockWith({}), 1000)
+  strictEqual(await blockWith({}, [1, 1001]), 2000)
+  strictEqual(await blockWith({ brokers: [{ brokerId: 2000 }] }), 3000)
+  strictEqual(await blockWith({ topics: [{ partitions: [{ currentVoters: [{ replicaId: 3000 }] }] }] }), 4000)
+  strictEqual(freeIdBlock([1001, 2 ** 31 - 1]), 2000)
 })
 
 test('an estimate subtracts the write rate, and is unknown if a size is', () => {

@@ -17,6 +17,8 @@ export interface Plan {
   readonly estimates: Estimates
   /** The nodes that get a properties file. */
   readonly nodes: readonly NodeAddress[]
+  /** A multiple of 1,000. No known broker or controller of the destination has one of the thousand ids from there. */
+  readonly idBlock: number
   readonly grants: { readonly source: readonly Grant[]; readonly destination: readonly Grant[] }
   /** The source may have selected topics that the principal cannot see. */
   readonly hidesTopics: boolean

@@ -20,6 +20,7 @@ image:
 joined:
   replicas: 2
   # The pod index is appended, so the nodes are brokers 1000, 1001 and so on. Do not change it after the first start.
+  # A node refuses the id of a Kafka broker or controller. If your cluster uses these ids, set 200 for 2000 and 2001.
   nodeIdPrefix: 100
   clusterId: ""
   # The disk space for mirror logs on each node, 20 GiB. Keep it below half of storage.size. 0 keeps a full copy.

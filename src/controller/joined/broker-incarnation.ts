@@ -35,10 +35,16 @@ export class BrokerIncarnation {
   #id: Uuid
   /** For the registration: the broker epoch of the last life if it ended cleanly, else −1, which is "unclean". */
   readonly previousEpoch: number
+  /** The last process with this directory was registered. */
+  readonly wasRegistered: boolean
   readonly #options: IncarnationOptions
   #brokerEpoch: number
 
-  private constructor(options: IncarnationOptions, of: { id: Uuid; previousEpoch: number; brokerEpoch: number }) {
+  private constructor(
+    options: IncarnationOptions,
+    of: { id: Uuid; previousEpoch: number; brokerEpoch: number; wasRegistered: boolean },
+  ) {
+    this.wasRegistered = of.wasRegistered
     this.#options = options
     this.#id = of.id
     this.previousEpoch = of.previousEpoch
@@ -61,6 +67,7 @@ export class BrokerIncarnation {
       id: goesOn ? (last.incarnationId as Uuid) : randomUuid(),
       previousEpoch: last?.ending === 'clean' || last?.ending === 'handed-over' ? last.brokerEpoch : -1,
       brokerEpoch: goesOn ? last.brokerEpoch : -1,
+      wasRegistered: last !== undefined && last.brokerEpoch >= 0,
     })
     await incarnation.#save('crashed')
     return incarnation

@@ -78,15 +78,13 @@ test('a feature that is unknown here, or at a level above ours, is refused', () 
   match(joiningProblems(image, node).join(), /new.version at level 1, but this version of Lockstep supports 0 to 0/)
 })
 
-test('a node id that a controller or a live broker has is refused, that of our own last life is not', () => {
-  const taken = cluster(broker(1), broker(1001))
-  match(joiningProblems(taken, node).join(), /node.id 1001 is registered by another running process/)
-  deepStrictEqual(joiningProblems(cluster(broker(1), broker(1001, { fenced: true })), node), [])
-  deepStrictEqual(joiningProblems(cluster(broker(1), broker(1001, { incarnationId: node.incarnationId })), node), [])
-  const controllers = new Map([
-    [1001, { id: 1001, incarnationId: randomUuid(), listeners: new Map(), features: new Map() }],
-  ])
-  match(joiningProblems({ ...cluster(broker(1)), controllers }, node).join(), /belongs to a controller/)
+test('a node id that a live node has is refused, that of our own last life is not', () => {
+  const listeners = new Map(['INTERNAL', 'LOCKSTEP'].map(name => [name, endpoint(name)]))
+  const problemsWith = (changes: Partial<BrokerImage>) =>
+    joiningProblems(cluster(broker(1), broker(1001, { listeners, ...changes })), node)
+  match(problemsWith({}).join(), /node.id 1001 is registered by another running process/)
+  deepStrictEqual(problemsWith({ fenced: true }), [])
+  deepStrictEqual(problemsWith({ incarnationId: node.incarnationId }), [])
 })
 
 test('without a listener that all brokers have, followers would not find us', () => {

@@ -5,6 +5,7 @@
 
 import { offsetFromWire } from '../../core/offset.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { BrokerImage, EndpointImage, FeatureRange, MetadataImage } from '../../metadata/metadata-image.ts'
 import { missingPermission } from '../../metadata/missing-permission.ts'
 import { METADATA_VERSION_JOINED_MAX, METADATA_VERSION_MIN } from '../../metadata/record-versions.ts'
@@ -58,6 +59,7 @@ export function rackFor(image: MetadataImage, { nodeId, rack }: Pick<JoiningBrok
 
 /**
  * A sentence for each thing that must change first; empty = the cluster should take us. Nothing is asked of anybody.
+ * `nodeIdProblem` decides whether the id may be a node's at all.
  */
 export function joiningProblems(
   image: MetadataImage,
@@ -96,15 +98,12 @@ function identityProblems(
   image: MetadataImage,
   { nodeId, incarnationId }: Pick<JoiningBroker, 'nodeId' | 'incarnationId'>,
 ): string[] {
-  const problems: string[] = []
-  if (image.controllers.has(nodeId)) problems.push(`node.id ${nodeId} belongs to a controller: choose a unique id`)
   const present = image.brokers.get(nodeId)
-  if (present && !present.fenced && present.incarnationId !== incarnationId)
-    problems.push(
-      `node.id ${nodeId} is registered by another running process: choose a unique id or, ` +
-        'if this node just restarted, wait for its old session to expire',
-    )
-  return problems
+  if (!present || present.fenced || present.incarnationId === incarnationId || !isLockstepNode(image, nodeId)) return []
+  return [
+    `node.id ${nodeId} is registered by another running process: choose a unique id or, ` +
+      'if this node just restarted, wait for its old session to expire',
+  ]
 }
 
 function placeProblems(

@@ -5,11 +5,13 @@ import { systemClock } from '../../core/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { MemoryFileSystem } from '../../log/fakes/memory-file-system.ts'
+import { lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
 } from '../../protocol/messages/62-broker-registration.ts'
+import { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../../protocol/messages/64-unregister-broker.ts'
 import { MetadataRecordType } from '../../protocol/metadata-records/registry.ts'
 import { BrokerIncarnation } from './broker-incarnation.ts'
 import { ClusterMembership } from './cluster-membership.ts'
@@ -54,8 +56,8 @@ function registers(quorum: FakeQuorum, refusals: number[] = []): BrokerRegistrat
     const errorCode = refusals.shift() ?? 0
     const brokerEpoch = BigInt(errorCode === 0 ? quorum.endOffset : -1)
     if (errorCode === 0) {
-      const { brokerId, incarnationId, rack, logDirs } = request
-      const value = { brokerId, incarnationId, brokerEpoch, endPoints: [], features: [], rack, fenced: true, logDirs }
+      const { brokerId, incarnationId, rack, logDirs, listeners: endPoints } = request
+      const value = { brokerId, incarnationId, brokerEpoch, endPoints, features: [], rack, fenced: true, logDirs }
       quorum.append([{ type: MetadataRecordType.RegisterBroker, version: 3, value }])
     }
     return BrokerRegistrationResponse.encode({ throttleTimeMs: 0, errorCode, brokerEpoch }, apiVersion)
@@ -63,10 +65,15 @@ function registers(quorum: FakeQuorum, refusals: number[] = []): BrokerRegistrat
   return requests
 }
 
-const listeners = [{ name: 'PLAINTEXT', host: 'h', port: 1, securityProtocol: 0 }]
+const listeners = [{ name: 'PLAINTEXT', host: 'h', port: 1, securityProtocol: 0 }, lockstepEndpoint('http://h:2')]
 
 async function member(t: TestContext, refusals?: number[]) {
-  const quorum = await startQuorum(t, { serves: new Map([[62, 4]]) })
+  const quorum = await startQuorum(t, {
+    serves: new Map([
+      [62, 4],
+      [64, 0],
+    ]),
+  })
   quorum.append([feature('metadata.version', 29)])
   const requests = registers(quorum, refusals)
   const { observer } = observe(t, quorum)
@@ -127,9 +134,17 @@ test('serving resolves with the heartbeat that unfences, handing over with the o
 
 function register(
   quorum: FakeQuorum,
-  state: { incarnationId: Uuid; fenced: boolean; inControlledShutdown?: boolean },
+  state: { incarnationId: Uuid; fenced: boolean; inControlledShutdown?: boolean; endPoints?: typeof listeners },
 ): void {
-  const value = { brokerId: 1001, brokerEpoch: 1n, endPoints: [], features: [], rack: null, logDirs: [], ...state }
+  const value = {
+    brokerId: 1001,
+    brokerEpoch: 1n,
+    endPoints: listeners,
+    features: [],
+    rack: null,
+    logDirs: [],
+    ...state,
+  }
   quorum.append([{ type: MetadataRecordType.RegisterBroker, version: 3, value }])
 }
 
@@ -145,6 +160,42 @@ for (const isReused of [true, false])
     await waiting
     strictEqual(observer.image.brokers.get(1001)?.fenced, true)
   })
+
+const registerKafkaBroker = (quorum: FakeQuorum): void =>
+  register(quorum, { incarnationId: randomUuid(), fenced: true, endPoints: listeners.slice(0, 1) })
+
+test('a node neither waits for the id of a Kafka broker nor registers under it', async t => {
+  const { quorum, observer, membership, requests } = await member(t)
+  registerKafkaBroker(quorum)
+  await observer.reached()
+  await rejects(membership.fencePredecessor(), /1001 belongs to a Kafka broker/)
+  await rejects(membership.join(listeners), /1001 belongs to a Kafka broker/)
+  strictEqual(requests.length, 0)
+})
+
+test('a node that replaces the registration of a broker that it had not seen unregisters without a heartbeat', async t => {
+  const { quorum, membership, heartbeats } = await member(t)
+  const registering = quorum.commands.get(62)
+  quorum.commands.set(62, (request, controller) => {
+    registerKafkaBroker(quorum)
+    return registering?.(request, controller)
+  })
+  const unregistered: number[] = []
+  quorum.commands.set(64, ({ body, apiVersion }) => {
+    unregistered.push(UnregisterBrokerRequest.decode(body, apiVersion).brokerId)
+    return UnregisterBrokerResponse.encode({ throttleTimeMs: 0, errorCode: 0, errorMessage: null }, apiVersion)
+  })
+  await rejects(membership.join(listeners), /registered at the same time.*restart that broker/)
+  deepStrictEqual([unregistered, membership.brokerEpoch, heartbeats.memory.brokerEpoch], [[1001], -1, -1n])
+})
+
+test('a running node does not take its id back from a Kafka broker', async t => {
+  const { quorum, membership, requests } = await member(t)
+  await membership.join(listeners)
+  registerKafkaBroker(quorum)
+  await rejects(membership.join(listeners), /1001 belongs to a Kafka broker/)
+  strictEqual(requests.length, 1)
+})
 
 test('an incarnation from a restored volume is replaced if it has shut down since', async t => {
   const { quorum, observer, incarnation, membership } = await member(t)

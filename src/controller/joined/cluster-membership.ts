@@ -10,6 +10,8 @@ import { SerialQueue } from '../../core/serial-queue.ts'
 import type { ImageSubscriber } from '../../metadata/controller-port.ts'
 import type { EndpointImage, MetadataImage } from '../../metadata/metadata-image.ts'
 import { nodesWantCordon } from '../../metadata/placement/usable-brokers.ts'
+import { ErrorCode, errorName } from '../../protocol/errors.ts'
+import { UnregisterBrokerApi } from '../../protocol/messages/64-unregister-broker.ts'
 import type { BrokerIncarnation } from './broker-incarnation.ts'
 import { type JoiningBroker, joiningProblems, registerOnce, registrationRequest } from './broker-registration.ts'
 import type { ControllerRequests } from './controller-requests.ts'
@@ -17,6 +19,7 @@ import type { HeartbeatReport } from './heartbeat-loop.ts'
 import type { HeartbeatMemory } from './heartbeat-memory.ts'
 import { joinedError } from './joined-errors.ts'
 import type { MetadataObserver } from './metadata-observer.ts'
+import { displacedBrokerProblem, nodeIdProblem, refuseNodeId, registeredIdProblem } from './node-id.ts'
 
 /** The heartbeat thread, as the membership sees it. */
 export interface Heartbeats {
@@ -50,6 +53,7 @@ export class ClusterMembership {
   readonly #closing = new AbortController()
   readonly #registrations = new SerialQueue()
   #brokerEpoch = -1
+  #hasRegistered = false
   #serving = false
   #diskHasFailed = false
   #resigning = false
@@ -102,10 +106,12 @@ export class ClusterMembership {
   /**
    * Resolves when no earlier process with this id leads a partition or is in an ISR. Call it before any log is opened:
    * the volume may hold less than that process had, and no local check can rule that out. The session of a reused
-   * incarnation is fenced at once; any other must expire. Rejects with REGISTRATION_REFUSED if it stays alive.
+   * incarnation is fenced at once; any other must expire. Rejects with REGISTRATION_REFUSED if it stays alive,
+   * and with NODE_ID_TAKEN if the id is not a node's.
    */
   async fencePredecessor(): Promise<void> {
     const { observer, node, incarnation, clock, registerMs, logger } = this.#options
+    refuseNodeId(nodeIdProblem(observer.image, node))
     const known = observer.image.brokers.get(node.nodeId)
     // A restored volume can name an incarnation that has shut down since. The controller would never elect it again.
     if (known?.incarnationId === incarnation.id && known.inControlledShutdown) await incarnation.renew()
@@ -119,13 +125,14 @@ export class ClusterMembership {
     while (observer.image.brokers.get(node.nodeId)?.fenced === false) {
       if (this.#closing.signal.aborted || clock.monotonicMs() > deadline) throw duplicateRegistration()
       await sleep(clock, FENCE_POLL_MS, this.#closing.signal)
+      refuseNodeId(registeredIdProblem(observer.image, node.nodeId))
     }
     this.#heartbeats.memory.brokerEpoch = -1n
   }
 
   /**
    * Registers, fenced, with these advertised listeners, and resolves when the image shows it. Rejects with
-   * REGISTRATION_REFUSED, or as `ControllerRequests.ask`.
+   * REGISTRATION_REFUSED, NODE_ID_TAKEN, or as `ControllerRequests.ask`.
    */
   join(listeners: readonly EndpointImage[]): Promise<void> {
     this.#listeners = listeners
@@ -183,23 +190,49 @@ export class ClusterMembership {
   async #register(): Promise<void> {
     const { observer, incarnation, clock, registerMs, backoff, logger } = this.#options
     const deadline = clock.monotonicMs() + registerMs
-    await this.#reached()
     for (;;) {
+      await this.#reached()
       const epoch = await this.#attempt(observer.image)
       if (epoch !== undefined) {
+        await this.#reached()
+        await this.#yieldToDisplacedBroker()
+        this.#hasRegistered = true
         await incarnation.registered(epoch)
         this.#brokerEpoch = epoch
         this.#heartbeats.memory.brokerEpoch = BigInt(epoch)
         // The registration has dropped the cordon, if there was one.
         this.#heartbeats.beatSoon()
         logger.info('registered as a broker of the cluster', { brokerEpoch: epoch, incarnationId: incarnation.id })
-        await this.#reached()
         return backoff.reset()
       }
       const delay = backoff.nextMs()
       if (this.#closing.signal.aborted || clock.monotonicMs() + delay > deadline) throw duplicateRegistration()
       await sleep(clock, delay, this.#closing.signal)
     }
+  }
+
+  /**
+   * A registration is no compare-and-set, so it can replace that of a Kafka broker that the image did not show yet. The
+   * node has sent no heartbeat, so it leads nothing. It unregisters, or its next start would take the id for a node's.
+   */
+  async #yieldToDisplacedBroker(): Promise<void> {
+    const { observer, node, incarnation, controllerRequests, logger } = this.#options
+    const registration = observer.image.brokers.get(node.nodeId)
+    refuseNodeId(registeredIdProblem(observer.image, node.nodeId))
+    if (registration?.incarnationId !== incarnation.id || !registration.replacesKafkaBroker) return
+    const failure = await controllerRequests
+      // A repeated request could unregister the broker, once it has registered again.
+      .send(
+        UnregisterBrokerApi,
+        { brokerId: node.nodeId },
+        { codes: ({ errorCode }) => [errorCode], repeatable: false },
+      )
+      .then(
+        ({ response: { errorCode } }) => (errorCode === ErrorCode.NONE ? undefined : errorName(errorCode)),
+        messageOf,
+      )
+    if (failure !== undefined) logger.error('could not unregister; do not start this node with this id', { failure })
+    refuseNodeId(displacedBrokerProblem(node.nodeId))
   }
 
   /** As the observer's, but closing the membership ends the waiting, too. */
@@ -227,6 +260,7 @@ export class ClusterMembership {
     const { node, incarnation, controllerRequests } = this.#options
     const { id: incarnationId, previousEpoch } = incarnation
     const broker = { ...node, listeners: this.#listeners, incarnationId, previousEpoch }
+    refuseNodeId(this.#hasRegistered ? registeredIdProblem(image, node.nodeId) : nodeIdProblem(image, node))
     // Somebody alive under our id may be our own last life, whose session ends: the controller decides.
     const problems = joiningProblems(image, {
       ...broker,

@@ -65,6 +65,13 @@ export const joinedErrors = {
     message: (detail: { error: string; why: string }) =>
       `the controller rejected the broker registration (${detail.error}): ${detail.why}`,
   },
+  NODE_ID_TAKEN: {
+    status: 503,
+    restCode: 50003,
+    kafka: 'DUPLICATE_BROKER_REGISTRATION',
+    retriable: false,
+    message: (detail: { problem: string }) => detail.problem,
+  },
   NOT_WHEN_JOINED: {
     status: 409,
     restCode: 40902,

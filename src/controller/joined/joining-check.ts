@@ -12,6 +12,7 @@ import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { DescribeClusterApi } from '../../protocol/messages/60-describe-cluster.ts'
 import { type JoiningBroker, joiningProblems, rackFor } from './broker-registration.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { type NodeIdClaim, nodeIdProblem, voterProblem } from './node-id.ts'
 
 /** DescribeCluster of the controllers, from version 1 on (KIP-919). */
 const CONTROLLERS = 2
@@ -33,9 +34,10 @@ const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_g
 export async function checkJoining(
   controllerRequests: ControllerRequests,
   image: MetadataImage,
-  node: Pick<JoiningBroker, 'nodeId' | 'incarnationId' | 'listeners' | 'rack'>,
+  node: Pick<JoiningBroker, 'nodeId' | 'incarnationId' | 'listeners' | 'rack'> & NodeIdClaim,
 ): Promise<{ findings: Finding[]; clusterId: string | undefined }> {
   const permissions = await permissionsIn(controllerRequests)
+  const idProblem = nodeIdProblem(image, node) ?? (await voterProblem(controllerRequests, node.nodeId)) ?? []
   const level = image.features.get('metadata.version') ?? 0
   const brokers = [...image.brokers.values()].filter(({ id }) => id !== node.nodeId)
   const facts = [
@@ -50,7 +52,7 @@ export async function checkJoining(
     ...findingsOf('INFO', 'cluster', facts),
     ...permissions.findings,
     ...findingsOf('WARNING', 'cluster', [...versionWarnings(level), ...placementWarnings(image, level)]),
-    ...findingsOf('FAILED', 'cluster', [...versionProblems(level), ...joiningProblems(image, node)]),
+    ...findingsOf('FAILED', 'cluster', [versionProblems(level), idProblem, joiningProblems(image, node)].flat()),
   ]
   return { findings, clusterId: permissions.clusterId }
 }

@@ -15,6 +15,7 @@ import { CONFIGURATION, type Finding, finding, findingsOf } from '../../core/fin
 import { silentLogger } from '../../core/logger.ts'
 import { systemRandom } from '../../core/random.ts'
 import { randomUuid, type Uuid, ZERO_UUID } from '../../core/uuid.ts'
+import { loadMetaProperties } from '../../log/meta-properties.ts'
 import { nodeFileSystem } from '../../log/node-file-system.ts'
 import { SECURITY_PROTOCOLS } from '../listeners.ts'
 import { knownClusterId } from '../node-storage.ts'
@@ -71,6 +72,7 @@ async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: 
       await withinLimit(observer.reached())
       const report = await checkJoining(controllerRequests, observer.image, {
         nodeId: settings.nodeId,
+        directoryId: (await loadMetaProperties(nodeFileSystem(), settings.dataDirectory))?.directoryId,
         incarnationId: randomUuid(),
         listeners: endpointsOf(settings),
         rack: settings.rack,

@@ -53,32 +53,18 @@ const COMMAND_MS = 60_000
  */
 export async function openMembership(node: JoiningNode, startup: Startup): Promise<Membership> {
   const { settings, clusterId, directoryId, incarnation, clock, logger } = node
-  const { joined, nodeId, kafka } = settings
+  const { nodeId, joined } = settings
   const { addresses, requestTimeoutMs: timeoutMs } = joined
-  const security = await peerSecurity(joined.controllers, kafka)
-  const clientId = `lockstep-${nodeId}`
-  const open = quorumConnections({ clientId, security, clock, timeoutMs })
-  const backoff = () => new Backoff({ initialMs: 50, maxMs: 1000, random: systemRandom })
-  const active = () => new ActiveController({ addresses, clusterId: () => clusterId, open, timeoutMs })
-  const newRequests = () =>
-    new ControllerRequests({ active: active(), clock, backoff, giveUpMs: COMMAND_MS, timeoutMs })
-  const startMs = numberOf(settings, 'initial.broker.registration.timeout.ms')
+  const { clientId, security, backoff, startMs, newRequests, reach, observing } = await quorumClients(node)
   const controllerRequests = newRequests()
   startup.onStop('controller requests', () => controllerRequests.close())
-  await reachController(controllerRequests, { clock, logger, giveUpMs: startMs, backoff: backoff() })
+  await reach(controllerRequests)
   const setting = {
     ...{ clientId, addresses, security, clusterId, nodeId, directoryId, timeoutMs },
     intervalMs: numberOf(settings, 'broker.heartbeat.interval.ms'),
     hungMs: HUNG_MS,
   }
-  const observer = new MetadataObserver({
-    ...setting,
-    active: active(),
-    backoff: backoff(),
-    clock,
-    logger: logger.child({ component: 'metadata' }),
-    onFailure: () => membership.fence(),
-  })
+  const observer = new MetadataObserver({ ...observing(), nodeId, directoryId, onFailure: () => membership.fence() })
   const membershipLogger = logger.child({ component: 'membership' })
   const membership = new ClusterMembership({
     observer,
@@ -108,6 +94,36 @@ export async function openMembership(node: JoiningNode, startup: Startup): Promi
   startup.onStop('cordon restore', () => stopping.abort())
   void cordonLift.keepDeadNodesCordoned(stopping.signal)
   return { observer, controller, membership, controllerRequests }
+}
+
+/** Makes clients of the controllers from the node's settings. */
+export async function quorumClients(node: Pick<JoiningNode, 'settings' | 'clusterId' | 'clock' | 'logger'>) {
+  const { settings, clusterId, clock, logger } = node
+  const { joined, nodeId, kafka } = settings
+  const { addresses, requestTimeoutMs: timeoutMs } = joined
+  const security = await peerSecurity(joined.controllers, kafka)
+  const clientId = `lockstep-${nodeId}`
+  const open = quorumConnections({ clientId, security, clock, timeoutMs })
+  const backoff = () => new Backoff({ initialMs: 50, maxMs: 1000, random: systemRandom })
+  const active = () => new ActiveController({ addresses, clusterId: () => clusterId, open, timeoutMs })
+  const startMs = numberOf(settings, 'initial.broker.registration.timeout.ms')
+  return {
+    clientId,
+    security,
+    backoff,
+    startMs,
+    newRequests: () => new ControllerRequests({ active: active(), clock, backoff, giveUpMs: COMMAND_MS, timeoutMs }),
+    reach: (requests: ControllerRequests) =>
+      reachController(requests, { clock, logger, giveUpMs: startMs, backoff: backoff() }),
+    observing: () => ({
+      active: active(),
+      clusterId,
+      timeoutMs,
+      backoff: backoff(),
+      clock,
+      logger: logger.child({ component: 'metadata' }),
+    }),
+  }
 }
 
 /** Tells at once what will not pass by itself, such as a wrong cluster id; waits for what may. */

@@ -18,6 +18,7 @@ import { fenceConfigs, isLedBehindFence } from '../../destination/joined/fence-v
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
 import { inCallingThread } from '../../log/calling-thread.ts'
+import { loadMetaProperties } from '../../log/meta-properties.ts'
 import { nodeFileSystem } from '../../log/node-file-system.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
@@ -51,6 +52,7 @@ import { aclWarnings } from './check-brokers.ts'
 import { clusterConnections } from './cluster-connections.ts'
 import { staleMetadata } from './cluster-faults.ts'
 import { controllerOfCoordinators } from './coordinator-topics.ts'
+import { checkFirstNodeId } from './first-node-id-check.ts'
 import { beginIncarnation, leaveCluster } from './incarnation-lifecycle.ts'
 import { prepareInternalTopics } from './internal-topics.ts'
 import { joinedCluster, joinedCoordinators } from './joined-broker.ts'
@@ -108,13 +110,17 @@ async function enterCluster({ settings, environment, startup }: Start) {
   const clusterId = await knownClusterId({ settings, fs })
   if (clusterId === undefined) throw new SettingsError(['cluster.id must name the cluster to join'])
   const incarnation = await beginIncarnation({ fs, directory: settings.dataDirectory, logger }, startup)
+  if (!incarnation.incarnation.wasRegistered) {
+    const known = await loadMetaProperties(fs, settings.dataDirectory)
+    await checkFirstNodeId({ settings, clusterId, clock, logger }, known?.directoryId)
+  }
   const store = await openStore({ settings, fs, clock, logger }, startup, incarnation.storeClosed)
   const node = { settings, clusterId, directoryId: store.directoryId, incarnation: incarnation.incarnation }
   const membership = await openMembership({ ...node, clock, logger }, startup)
   await membership.membership.fencePredecessor()
   const { nodeId } = settings
   await membership.controller.subscribe(
-    rivalWatch(nodeId, incarnation.incarnation, () => endAsDuplicate(logger, nodeId)),
+    rivalWatch(nodeId, incarnation.incarnation, problem => endAsDuplicate(logger, nodeId, problem)),
   )
   const disk = monitorDisk({ settings, fs, clock, logger }, startup, failed =>
     membership.membership.diskChanged(failed),

@@ -98,12 +98,14 @@ function clientValues({ estimates }: Plan, { access }: ClusterScan): object {
   return { client: { replicas: estimates.nodes, bootstrapServers } }
 }
 
-function joinedValues({ estimates }: Plan, destination: ClusterScan): object {
+function joinedValues({ estimates, idBlock }: Plan, destination: ClusterScan): object {
   const { controller, listeners } = listenersOf(destination)
   const [saslMechanism] = controller.mechanisms
   return {
     joined: {
       replicas: estimates.nodes,
+      // The chart appends the pod index.
+      nodeIdPrefix: idBlock / 10,
       clusterId: destination.clusterId,
       controllers: controllersOf(destination),
       controllerListener: {

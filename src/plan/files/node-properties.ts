@@ -117,12 +117,6 @@ export const restUrlOf = ({ nodes }: Plan, { host, restPort }: NodeAddress): str
 export const kafkaAddressOf = ({ host, restPort }: NodeAddress, index = 0): string =>
   addressOf(host, restPort + 1 + index)
 
-export function nodeIdOf({ destination }: Plan, index: number): number {
-  const voters = destination ? itemsOf(brokerValue(destination, 'controller.quorum.voters')).map(Number.parseFloat) : []
-  const highest = Math.max(0, ...(destination?.brokers.map(({ id }) => id) ?? []), ...voters)
-  return (Math.floor(highest / 1000) + 1) * 1000 + 1 + index
-}
-
 export function nodeProperties(plan: Plan, node: NodeAddress, place: PlanPlace): Map<string, string> {
   const { directory } = place
   return new Map([
@@ -138,7 +132,7 @@ export function nodeProperties(plan: Plan, node: NodeAddress, place: PlanPlace):
 
 function ofMode(plan: Plan, node: NodeAddress, place: PlanPlace): Entries {
   const { destination, choice, estimates } = plan
-  const nodeId = nodeIdOf(plan, plan.nodes.indexOf(node))
+  const nodeId = plan.idBlock + 1 + plan.nodes.indexOf(node)
   const data = ['log.dirs', join(place.directory, `data-${nodeId}`)] as const
   if (!destination) return [['node.id', String(nodeId)], ['listeners', `PLAINTEXT://${kafkaAddressOf(node)}`], data]
   if (choice.mode === 'client')

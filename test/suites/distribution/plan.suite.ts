@@ -258,6 +258,7 @@ test('a lost source fails over in joined mode with 8 commands', { skip }, async 
   const options = `--for disaster-recovery --topics 'app.*' --directory standby ${await nodeOption()}`
   const report = await run(planCommand(`${toDestination('admin.properties')} ${options}`))
   await assertFiles('standby')
+  match(await readFile(join(folder, 'standby/values.yaml'), 'utf8'), /nodeIdPrefix: 100$/m)
   match(await readFile(join(folder, 'standby/links.yaml'), 'utf8'), /mirror\.progress\.topics: app\.connect-offsets/)
   const expected = await Promise.all(APP.map(topic => there.consume(topic)))
   await follow('standby', report, async command => {

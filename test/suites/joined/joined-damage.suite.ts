@@ -1,13 +1,18 @@
 /** A joined node with a damaged, duplicated or full volume never costs the Kafka replicas a committed byte. */
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
-import { rm } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { messagesOf } from '../../../src/core/findings.ts'
+import { checkCluster } from '../../../src/node/joined/check-cluster.ts'
+import { parseSettings } from '../../../src/node/settings.ts'
 import { ChaosNode } from '../../support/chaos/chaos-node.ts'
 import { CommittedBytes, frequentCheckpoints, logBytes } from '../../support/chaos/committed-bytes.ts'
 import { snapshotWhileFrozen } from '../../support/chaos/faults.ts'
 import { logDamage, segmentsIn } from '../../support/chaos/log-damage.ts'
 import { eventually } from '../../support/eventually.ts'
+import { joiningProperties } from '../../support/kafka/joined-node.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { partitionsAt } from '../../support/scenarios/broker-view.ts'
@@ -181,4 +186,31 @@ test('a node with a full disk reports it and hands over to the standby, and fail
   await eventually(async () => match(await textOf('/readyz'), /"status":200/))
   await eventually(async () => ok((await view(STATE))[0]?.isr.includes(node.id)))
   await committed.check()
+})
+
+// The controller grants a fenced broker's id to any process. The node would lead the broker's partitions with empty logs.
+test('a node never takes the id of a Kafka broker that restarts, even an unregistered one', { skip }, async () => {
+  const { cluster, here } = fixture
+  const broker = cluster.node(2)
+  await here.createTopic('ledger', { partitions: 2, replicationFactor: 1 })
+  for (const partition of [0, 1]) await eventually(() => here.produce('ledger', { partition, generate: { count: 50 } }))
+  const records = await here.consume('ledger')
+  const directory = await mkdtemp(join(tmpdir(), 'lockstep-node-id-'))
+  await opened.add(Promise.resolve({ close: () => rm(directory, { recursive: true, force: true }) }))
+  const isRefused = async (nodeId: number, cause: RegExp): Promise<void> => {
+    await rejects(fixture.join({ nodeId, data: { directory, clusterId: cluster.clusterId } }), cause)
+    const own = { 'cluster.id': cluster.clusterId, 'log.dirs': directory, listeners: 'PLAINTEXT://127.0.0.1:1' }
+    const settings = parseSettings(new Map(Object.entries({ ...joiningProperties(cluster, nodeId), ...own })))
+    ok(settings.joined)
+    match(messagesOf(await checkCluster(settings, settings.joined), 'FAILED').join(), cause)
+  }
+  await broker.stop()
+  await isRefused(broker.id, /node.id 2 belongs to a Kafka broker, which is stopped or restarting. Set node.id/)
+  const unregistering = { op: 'unregister', broker: broker.id, bootstrap: cluster.node(1).address }
+  await here.driver.call('admin-cluster', unregistering)
+  await isRefused(broker.id, /node.id 2 may belong to an unregistered Kafka broker/)
+  // The refusals have not bound the directory to the id.
+  await isRefused(100, /node.id 100 belongs to a controller/)
+  await broker.start()
+  await eventually(async () => deepStrictEqual(await here.consume('ledger'), records))
 })

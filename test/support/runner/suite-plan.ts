@@ -117,7 +117,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'failover/migration': { without: /^joined: / },
   'failover/rehearsals': { tests: /a migration of everything/ },
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
-  'joined/joined-damage': { tests: /^after a kill|restarts at once with an empty volume/ },
+  'joined/joined-damage': { tests: /^after a kill|restarts at once with an empty volume|id of a Kafka broker/ },
   'joined/joined-differential': { env: { LOCKSTEP_ROUNDS: '6', LOCKSTEP_WITHOUT_FAULTS: '1' } },
   'joined/joined-lifecycle': { without: /SIGTERM hands|a Java broker is shut down/ },
   'joined/joined-many-partitions': { env: { LOCKSTEP_JOINED_PARTITIONS: '100' } },

@@ -39,19 +39,23 @@ const GRACE_MS = 10_000
 /** The write fence of mirrors: room for a transaction marker, and for nothing else. No application sets this. */
 const FENCE = ['max.message.bytes', '78'] as const
 
+export const isOwnTopic = ({ name }: TopicImage): boolean => OWN_TOPICS.some(own => own === name)
+
+export const carriesFence = (image: MetadataImage, { name }: TopicImage): boolean =>
+  configOverrides(image, { type: ConfigResourceType.TOPIC, name }).get(FENCE[0]) === FENCE[1]
+
 export function topicOwners(options: TopicOwnersOptions): (topic: TopicImage) => TopicOwner {
   const { image, statusOf, outdatedState, clock } = options
   const sparedUntilMs = new Map<Uuid, number>()
   return topic => {
-    if (OWN_TOPICS.some(own => own === topic.name)) return 'own'
+    if (isOwnTopic(topic)) return 'own'
     const { kind, isStaged } = statusOf(topic.id, topic.name)
     if (kind !== 'writable' || isStaged) {
       sparedUntilMs.delete(topic.id)
       return kind === 'writable' ? 'unknown' : kind
     }
     if (options.isInRetryWindow?.(topic.id)) return 'promoted'
-    const configs = configOverrides(image(), { type: ConfigResourceType.TOPIC, name: topic.name })
-    if (configs.get(FENCE[0]) !== FENCE[1]) {
+    if (!carriesFence(image(), topic)) {
       sparedUntilMs.delete(topic.id)
       return 'foreign'
     }

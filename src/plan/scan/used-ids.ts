@@ -1,0 +1,47 @@
+/** The ids that brokers and controllers of a cluster have or had, as far as a client can see them. */
+import { itemsOf } from '../../core/properties.ts'
+import { CLUSTER_METADATA_TOPIC } from '../../metadata/topic-names.ts'
+import { DescribeQuorumApi } from '../../protocol/messages/55-describe-quorum.ts'
+import { DescribeClusterApi } from '../../protocol/messages/60-describe-cluster.ts'
+import { type ClusterScan, orUnknown } from './cluster-scan.ts'
+
+const BLOCK = 1000
+const BLOCK_MAX = Math.floor(2 ** 31 / BLOCK) - 1
+/** The first DescribeCluster version with fenced brokers. */
+const FENCED_VERSION = 2
+
+/** Metadata omits stopped brokers, and no single request shows them in every release. A node checks its id again. */
+export async function usedIds({ access, brokers, topics, brokerConfig }: ClusterScan): Promise<number[]> {
+  const { pool } = access.cluster.kafka
+  const ofMetadataLog = { topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] }
+  const [cluster, quorum] = await Promise.all([
+    orUnknown(
+      pool.sendToAny(to =>
+        to.send(
+          DescribeClusterApi,
+          { includeClusterAuthorizedOperations: false, includeFencedBrokers: true },
+          { version: FENCED_VERSION },
+        ),
+      ),
+    ),
+    orUnknown(pool.sendToAny(to => to.send(DescribeQuorumApi, ofMetadataLog))),
+  ])
+  const { currentVoters = [], observers = [] } = quorum?.response.topics[0]?.partitions[0] ?? {}
+  const ids = [
+    ...brokers.map(({ id }) => id),
+    ...topics.flatMap(({ partitions }) => partitions.flatMap(({ replicaNodes }) => replicaNodes)),
+    ...(cluster?.response.brokers.map(({ brokerId }) => brokerId) ?? []),
+    ...[...currentVoters, ...observers].map(({ replicaId }) => replicaId),
+    ...itemsOf(brokerConfig?.get('controller.quorum.voters')?.value ?? '').map(Number.parseFloat),
+  ]
+  return [...new Set(ids)].filter(id => id >= 0)
+}
+
+/** The start of a thousand ids without a used one. Clusters number upwards, so it lies above them if it can. */
+export function freeIdBlock(used: readonly number[]): number {
+  const taken = new Set(used.map(id => Math.floor(id / BLOCK)))
+  let block = Math.max(0, ...taken) + 1
+  if (block > BLOCK_MAX) block = 1
+  while (taken.has(block)) block++
+  return block * BLOCK
+}
