@@ -15,8 +15,8 @@ const REVOCATION = '"$tool" --command-config "$SOURCE_ADMIN_FILE" --remove --for
 const RELEASED = {
   'RUNBOOK.md':
     '# Migration from a:1 to b:1\n\nRun the commands in the directory in which you ran `lockstep plan`.\n\n' +
-    'lockstep server --config ./plan/node.properties\n',
-  'context.json': `{\n  "url": "http://h:1",\n  "user": "lockstep-1",\n  "password": "\${file:/plan/users:lockstep-1}"\n}\n`,
+    'lockstep server --config ./plan/node.properties\nlockstep apply --context ./plan/context.json\n',
+  'context.json': `{\n  "url": "http://h:1",\n  "password": "\${file:/plan/users:lockstep-1}",\n  "user": "lockstep-1"\n}\n`,
   'grants.sh': '#!/bin/sh\n# A grant does not override a DENY. uninstall.sh revokes these grants.\nset -e\n',
   'links.yaml': '# For lockstep apply (docs/automation.md).\n\nlinks: []\n',
   'node.properties': 'node.id=1001\nrest.users=/plan/users\nlockstep.secret.key.file=/plan/secret.key\n',

@@ -25,7 +25,7 @@ const MARKS: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ['RUNBOOK.md', [/^# (Migration|Disaster recovery) from /m, /in the directory in which you ran `lockstep plan`\./]],
   ['links.yaml', [/^# For lockstep apply \(docs\/automation\.md\)\.$/m]],
   ['values.yaml', [/^# Values for deploy\/helm\/lockstep\. Set image\.repository, and create these Secrets first/m]],
-  ['context.json', [/"user":\s*"([\w.-]+)",\s*"password":\s*"\$\{file:[^"]*users:\1\}"/]],
+  ['context.json', [/"password":\s*"\$\{file:[^"]*users:[\w.-]+\}"/]],
   ['grants.sh', [/^# A grant does not override a DENY\. uninstall\.sh revokes these grants\.$/m]],
   ['uninstall.sh', [/^# The grants that this plan and earlier ones have proposed\.$/m]],
 ])
@@ -43,9 +43,10 @@ export async function earlierFiles(directory: string): Promise<EarlierFiles> {
     const text = await textOf(join(directory, name))
     if (text !== undefined && marksOf(name)?.every(mark => mark.test(text))) ofPlan.set(name, text)
   }
-  // An operator copies a node's file for a further node. The runbook names only those that the plan wrote.
+  // These have no comment, and an operator may write or copy one. The runbook names those that the plan wrote.
   const runbook = ofPlan.get('RUNBOOK.md') ?? ''
-  for (const name of names) if (NODE_FILE.test(name) && !runbook.includes(`/${name}`)) ofPlan.delete(name)
+  for (const name of names)
+    if ((NODE_FILE.test(name) || name === 'context.json') && !runbook.includes(`/${name}`)) ofPlan.delete(name)
   return { ofPlan, foreign: names.filter(name => !ofPlan.has(name)) }
 }
 
