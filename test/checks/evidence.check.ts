@@ -63,6 +63,7 @@ const EXEMPT: Record<string, readonly string[]> = {
   ],
   "copies the source's ACLs that the operator has selected": ['src/link/tasks/acls/acl-sync.ts create'],
   'changes only what Lockstep keeps for itself': [
+    'src/controller/joined/cluster-membership.ts #yieldToDisplacedBroker',
     'src/controller/local/metadata-log.ts',
     'src/controller/local/metadata-snapshots.ts',
     'src/demo/',
