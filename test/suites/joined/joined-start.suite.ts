@@ -78,7 +78,7 @@ test('a check before joining finds that the cluster allows it, and registers not
   const report = await checkCluster(settings, settings.joined).then(sortedFindings)
   deepStrictEqual(report.problems, [])
   const { problems } = await checkCluster({ ...settings, nodeId: 1 }, settings.joined).then(sortedFindings)
-  match(problems.join(), /node.id 1 is registered by another running process/)
+  match(problems.join(), /node.id 1 belongs to a Kafka broker, which is running/)
 })
 
 test('a node becomes a broker of a Kafka cluster, leads what it is given and nothing else', { skip }, async () => {
