@@ -170,6 +170,7 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   'joined/joined-differential+full-copy': FULL_COPY,
   'joined/joined-placement+kafka-3': { LOCKSTEP_CLUSTER_VERSION: '3.9.2' },
   'joined/joined-tails+kafka-3': INTO_KAFKA_3,
+  'joined/joined-tiered+tails': TAILS,
   'mirroring/incidents+kafka-3': FROM_KAFKA_3,
   'mirroring/kill-loop+kafka-3': FROM_KAFKA_3,
   'mirroring/many-topics+kafka-3': FROM_KAFKA_3,

@@ -2,7 +2,7 @@
 // between both; used by suites of restores.
 import { eventually } from '../eventually.ts'
 import { JavaDriver } from '../java/driver.ts'
-import { KafkaCluster } from '../kafka/cluster.ts'
+import { type ClusterOptions, KafkaCluster } from '../kafka/cluster.ts'
 import { startJoinedNode } from '../kafka/joined-node.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import { Opened } from '../opened.ts'
@@ -36,6 +36,7 @@ type Properties = Readonly<Record<string, string>>
 export async function startJoinedPeers(
   properties: Properties = {},
   nodes: Properties = {},
+  shape: Partial<Pick<ClusterOptions, 'version' | 'brokers' | 'plugins'>> = {},
 ): Promise<JoinedPeersFixture> {
   const version = '4.4.0'
   const opened = new Opened()
@@ -44,6 +45,7 @@ export async function startJoinedPeers(
       KafkaCluster.start({
         version,
         brokers: { combined: 2 },
+        ...shape,
         properties: { 'default.replication.factor': '2', ...properties },
       }),
       LockstepNode.start({ properties: nodes }),
