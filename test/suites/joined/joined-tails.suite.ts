@@ -152,18 +152,20 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   const topics = ['trimmed', 'by-size', 'by-time']
   const produce = (topic: string, count: number, keys: number) =>
     there.produce(topic, { generate: { count, keys, valueBytes: 1000, random: true, seed: ++seed }, batch: 10 })
-  for (const topic of topics) await there.createTopic(topic)
+  const uncompacted = { 'cleanup.policy': 'compact,delete', 'min.compaction.lag.ms': '86400000' }
+  for (const topic of topics) await there.createTopic(topic, { configs: topic === 'by-time' ? uncompacted : {} })
   await Promise.all([produce('trimmed', 4000, 40), produce('by-size', 4000, 40), produce('by-time', 1200, 1)])
   await produce('by-time', 3000, 3000)
   const week = { ...small, 'retention.ms': '604800000' }
   await link.mirror('trimmed', small)
   await own.mirror('by-size', { ...week, 'retention.bytes': '2500000' })
-  await own.mirror('by-time', { ...week, 'cleanup.policy': 'compact,delete', 'min.cleanable.dirty.ratio': '0.01' })
+  await own.mirror('by-time', { ...week, 'min.compaction.lag.ms': '0', 'min.cleanable.dirty.ratio': '0.01' })
+  for (const topic of ['trimmed', 'by-time']) await waitUntilInSync(sides(), topic)
   await there.deleteRecords('trimmed', { 0: 1500 })
-  const boundsOf = async (topic: string) => (await here.consume(topic))[0]
+  const startOf = async (topic: string) => (await here.describe(topic)).partitions[0]?.logStart ?? 0
   await eventually(async () => {
-    strictEqual((await boundsOf('trimmed'))?.start, 1500)
-    ok(((await boundsOf('by-size'))?.start ?? 0) > 1100)
+    strictEqual(await startOf('trimmed'), 1500)
+    ok((await startOf('by-size')) > 1100)
     for (const id of BROKERS)
       ok((await dumpLog(replica(id), 'by-time')).length < (await dumpLog(there, 'by-time')).length - 90)
   })
@@ -172,8 +174,8 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   deepStrictEqual(await here.offsetsForTimes('trimmed', 0, times), await there.offsetsForTimes('trimmed', 0, times))
   // Retention has run again once it has followed these records.
   await produce('by-size', 200, 40)
-  await eventually(async () => ok(((await boundsOf('by-size'))?.start ?? 0) > 1700))
-  ok(((await boundsOf('by-size'))?.records?.length ?? 0) >= 2400)
+  await eventually(async () => ok((await startOf('by-size')) > 1700))
+  ok((await startOf('by-size')) <= 4200 - 2450)
   deepStrictEqual(await stateOf(here, 'by-time'), await stateOf(there, 'by-time'))
   strictEqual((await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])).outcome, 'EQUAL')
   for (const topic of topics) await here.deleteTopic(topic)
