@@ -15,8 +15,9 @@ export interface PlannedDeletion extends OffsetRange {
 }
 
 export type RetentionVerdict =
-  | { readonly kind: 'justified' }
-  /** The last records have no timestamp, so reading cannot tell their age. */
+  /** An offset gap after the last expired record stays, because a consumer in it would be out of range. */
+  | { readonly kind: 'justified'; readonly endOffset: number }
+  /** The range has no records, or its last ones have no timestamp, so reading cannot tell its age. */
   | { readonly kind: 'undated' }
   | { readonly kind: 'refused'; readonly reason: string }
 
@@ -26,12 +27,13 @@ export async function checkRetention(
 ): Promise<RetentionVerdict> {
   const { startOffset, endOffset, limits, nowMs, keptBytes } = deletion
   const { retentionMs, retentionBytes } = limits
-  if (retentionBytes >= 0 && keptBytes >= retentionBytes) return { kind: 'justified' }
-  const newest = await newestAtEnd(log, deletion)
-  if (newest === undefined) return { kind: 'justified' }
+  if (retentionBytes >= 0 && keptBytes >= retentionBytes) return { kind: 'justified', endOffset }
+  const last = await lastRecords(log, deletion)
+  if (!last) return { kind: 'undated' }
+  const { newest } = last
   if (retentionMs >= 0 && nowMs !== undefined) {
     if (newest < 0n) return { kind: 'undated' }
-    if (newest < nowMs - retentionMs) return { kind: 'justified' }
+    if (newest < nowMs - retentionMs) return { kind: 'justified', endOffset: last.endOffset }
   }
   const reason =
     `retention was about to delete offsets ${startOffset} to ${endOffset - 1}, although they end with the timestamp ` +
@@ -40,8 +42,12 @@ export async function checkRetention(
   return { kind: 'refused', reason }
 }
 
-/** The largest timestamp of the last records of the range. Undefined if compaction has removed all its records. */
-async function newestAtEnd(log: Pick<SearchedLog, 'read'>, range: OffsetRange): Promise<bigint | undefined> {
+/** The largest timestamp and the end of the last records of the range. Undefined if compaction has removed them all. */
+async function lastRecords(
+  log: Pick<SearchedLog, 'read'>,
+  range: OffsetRange,
+): Promise<{ readonly newest: bigint; readonly endOffset: number } | undefined> {
+  let endOffset = range.startOffset
   let newest: bigint | undefined
   for (let end = range.endOffset, span = 1; newest === undefined && end > range.startOffset; span *= 4) {
     const from = Math.max(range.startOffset, end - span)
@@ -51,11 +57,13 @@ async function newestAtEnd(log: Pick<SearchedLog, 'read'>, range: OffsetRange): 
       const records = isWhole
         ? [{ offset: header.lastOffset, timestamp: header.maxTimestamp }]
         : recordsIn(bytes, header)
-      for (const { offset, timestamp } of records)
-        if (offset >= range.startOffset && offset < range.endOffset && (newest === undefined || timestamp > newest))
-          newest = timestamp
+      for (const { offset, timestamp } of records) {
+        if (offset < range.startOffset || offset >= range.endOffset) continue
+        if (newest === undefined || timestamp > newest) newest = timestamp
+        endOffset = Math.max(endOffset, offset + 1)
+      }
     }
     end = from
   }
-  return newest
+  return newest === undefined ? undefined : { newest, endOffset }
 }

@@ -73,7 +73,10 @@ test('searches find the first match, and retention deletes no unexpired record, 
     ok(endOffset <= (expected?.offset ?? 1000), `seed ${seed}`)
     ok(records.filter(({ offset }) => offset >= endOffset && offset < (expected?.offset ?? 1000)).length < BATCH)
     const deletion = { startOffset, limits: { retentionMs: 0, retentionBytes: -1 }, nowMs: Number(time), keptBytes: 0 }
-    strictEqual((await checkRetention(log, { ...deletion, endOffset })).kind, 'justified', `seed ${seed}`)
+    const last = records.findLast(({ offset }) => offset < endOffset)
+    // A consumer in a gap that compaction has left must not get out of range.
+    const verdict = last ? { kind: 'justified', endOffset: last.offset + 1 } : { kind: 'undated' }
+    deepStrictEqual(await checkRetention(log, { ...deletion, endOffset }), verdict, `seed ${seed}`)
     if (expected)
       strictEqual((await checkRetention(log, { ...deletion, endOffset: expected.offset + 1 })).kind, 'refused')
   }

@@ -125,17 +125,22 @@ export class LogRetention {
       : await log.retentionEvidence(highWatermark, { nowMs, limits })
     // After a drop, the local segments say nothing about the records before them.
     if (!evidence || evidence.endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial) return
-    if (!(await this.#isConfirmed(partition, { evidence, limits, nowMs, isPartial }))) return
+    const endOffset = await this.#confirmedEnd(partition, { evidence, limits, nowMs, isPartial })
+    if (endOffset === undefined) return
     await partition.writes.run(async () => {
       // The decision is void if the limits have changed, or if other records may have taken these offsets.
       const isCurrent = partition.leaderEpoch === leaderEpoch && partition.truncations === truncations
       if (!isCurrent || !isDeepStrictEqual(this.#limitsOf(partition), limits)) return
-      await deleteBelow(partition, Math.min(evidence.endOffset, partition.highWatermark), evidence)
+      await deleteBelow(partition, Math.min(endOffset, partition.highWatermark), evidence)
       partition.logStartMoved()
     })
   }
 
-  async #isConfirmed(partition: Partition, { evidence, limits, nowMs, isPartial }: Decision): Promise<boolean> {
+  /** Undefined if nothing may be deleted. */
+  async #confirmedEnd(
+    partition: Partition,
+    { evidence, limits, nowMs, isPartial }: Decision,
+  ): Promise<number | undefined> {
     const { topicId, index, name, log, whole, settings } = partition
     const { endOffset } = evidence
     // Compaction has shrunk the dropped ranges by an unknown amount.
@@ -153,13 +158,14 @@ export class LogRetention {
     if (verdict?.kind !== 'refused') {
       this.#refused.delete(partition)
       // Only a local segment shows when its records were written.
-      return verdict?.kind === 'justified' || (verdict?.kind === 'undated' && !isPartial)
+      if (verdict && !isPartial) return endOffset
+      return verdict?.kind === 'justified' ? verdict.endOffset : undefined
     }
     this.#logger.error(verdict.reason, { partition: name })
     if (!this.#refused.has(partition))
       await this.#options.onRefused(topicId, { partition: index, reason: verdict.reason })
     this.#refused.add(partition)
-    return false
+    return undefined
   }
 }
 

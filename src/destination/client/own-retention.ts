@@ -90,7 +90,7 @@ async function deleteExpired(
   )
   if (verdict.kind === 'refused') return verdict.reason
   if (verdict.kind === 'justified')
-    await log.raiseLogStart(endOffset, {
+    await log.raiseLogStart(verdict.endOffset, {
       reason: 'retention_time',
       endOffset,
       largestTimestampMs: cutoffMs - 1,
