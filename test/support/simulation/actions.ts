@@ -147,7 +147,7 @@ const sourceActions: readonly Action[] = [
 
 const someNode = (fixture: SimulationFixture) => fixture.pick(fixture.nodes.all) ?? fixture.nodes.coordinator
 
-const localActions: readonly Action[] = [
+export const localActions: readonly Action[] = [
   {
     name: 'kill',
     needs: 'crashes',
@@ -273,7 +273,7 @@ export function actAtRandom(fixture: SimulationFixture, promises: Promises): voi
   if (fixture.random() < 0.4) chosen(fixture, syncActions).act(fixture, promises)
 }
 
-function chosen(fixture: SimulationFixture, all: readonly Action[]): Action {
+export function chosen(fixture: SimulationFixture, all: readonly Action[]): Action {
   const from = all.filter(({ needs }) => needs === undefined || fixture.has(needs))
   let at = fixture.random() * from.reduce((sum, { weight }) => sum + weight, 0)
   const found = from.find(({ weight }) => {

@@ -8,6 +8,8 @@ const simulators: Readonly<Record<string, () => Promise<Simulator>>> = {
   simulate: async () => (await import('./simulate.ts')).engineSimulator,
   'simulate:client': async () => (await import('./client/simulate-client.ts')).clientSimulator,
   'simulate:peers': async () => (await import('./peers/simulate-peers.ts')).peersSimulator,
+  'simulate:tails': async () => (await import('./tails/simulate-tails.ts')).tailsSimulator,
+  'simulate:window': async () => (await import('./retry-window/simulate-window.ts')).windowSimulator,
 }
 
 /** The simulator of this npm script. It runs one history at a time. */

@@ -78,8 +78,8 @@ const sample = (fixture: SimulationFixture) => {
   for (const source of fixture.sources) source.sample(fixture.clock.monotonicMs())
 }
 
-/** All faults end; the link goes on, failed and paused mirrors are resumed if they can be. */
-async function heal(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
+/** Ends the faults of the nodes, their disks and their network. */
+export function healNodes(fixture: SimulationFixture): void {
   fixture.note('everything heals')
   restartEnded(fixture)
   for (const { process } of fixture.nodes.all) process.planCrash({ at: Number.POSITIVE_INFINITY, side: 'before' })
@@ -87,6 +87,11 @@ async function heal(fixture: SimulationFixture, promises: Promises, checks: Chec
   Object.assign(fixture.localFaults, soundDisk)
   Object.assign(fixture.networkFaults, soundNetwork)
   fixture.slow()
+}
+
+/** All faults end; the link goes on, failed and paused mirrors are resumed if they can be. */
+async function heal(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
+  healNodes(fixture)
   fixture.registries.outages.clear()
   for (const source of fixture.sources) {
     source.outage = undefined
@@ -153,7 +158,7 @@ async function adoptRewoundGroups(fixture: SimulationFixture): Promise<void> {
   }
 }
 
-async function stopped(fixture: SimulationFixture): Promise<void> {
+export async function stopped(fixture: SimulationFixture): Promise<void> {
   let isStopped = false
   const stopping = Promise.all(fixture.nodes.all.map(({ engine }) => engine.stop())).then(() => {
     isStopped = true

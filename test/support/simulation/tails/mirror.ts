@@ -1,0 +1,241 @@
+/** One mirror partition. It does the link engine's part at the node that leads, and remembers what it has appended. */
+import { ByteBudget } from '../../../../src/core/byte-budget.ts'
+import { messageOf } from '../../../../src/core/errors.ts'
+import { evidenceToTruncate } from '../../../../src/core/lost-range.ts'
+import { MirrorReclaim } from '../../../../src/destination/joined/mirror-reclaim.ts'
+import { LocalMirrorLog } from '../../../../src/destination/mirror-log.ts'
+import { MirrorLogConflict } from '../../../../src/link/ports/index.ts'
+import type { Partition } from '../../../../src/replica/partition.ts'
+import { PartitionUnavailable } from '../../../../src/replica/partition-unavailable.ts'
+import type { Replica } from '../../../../src/replica/replica.ts'
+import { NODES, type Site } from './site.ts'
+import { BATCH_BYTES_MAX, type Batch, historyOf, outcomesOf, SourcePartition } from './source-partition.ts'
+
+const POLL_MS = 250
+
+export class Mirror {
+  readonly index: number
+  readonly source: SourcePartition
+  readonly isQuiet: boolean
+  /** Why the last attempt has failed. */
+  problem: string | undefined
+  readonly #site: Site
+  /** The last batch that was given to the leader of each epoch. */
+  readonly #lastByEpoch = new Map<number, Batch>()
+  readonly #reclaim: MirrorReclaim
+  /** The last batch that a leader's high watermark has passed. */
+  #committed: Batch | undefined
+  #deletableOffset = 0
+
+  constructor(site: Site, index: number) {
+    this.#site = site
+    this.index = index
+    this.isQuiet = index === 0 && site.has('quietPartition')
+    const shape = { hasTransactions: site.has('transactions'), valueBytesMax: this.isQuiet ? 10 : 200 }
+    this.source = new SourcePartition(site.random, shape)
+    const unexpected = async (_: unknown, { reason }: { readonly reason: string }): Promise<void> =>
+      site.demand(false, () => `partition ${index} reports: ${reason}`)
+    this.#reclaim = new MirrorReclaim({
+      leadershipOf: () => ({ kind: 'mirror', ledEpochs: new Set(this.#lastByEpoch.keys()) }),
+      catchUp: async () => {},
+      writtenByOthers: unexpected,
+      onMarkersTruncated: unexpected,
+      onRecordsLost: unexpected,
+      bumpEpoch: () => this.#beginEpoch(),
+      endEpoch: () => this.#beginEpoch(),
+    })
+  }
+
+  /** What the replica must have up to its log end, including the batches below its log start offset. */
+  batchesOf({ log }: Replica): Batch[] {
+    const { logStartOffset, logEndOffset } = log
+    const isEmpty = logStartOffset === logEndOffset
+    const all = isEmpty ? this.source.batches : historyOf(this.#lastByEpoch.get(log.epochAt(logEndOffset - 1) ?? -1))
+    return all.filter(({ lastOffset }) => lastOffset < logEndOffset)
+  }
+
+  /** True if the batch's transaction has ended like this in any leader epoch, also before a truncation. */
+  hasEverEnded(batch: Batch, outcome: 'commit' | 'abort'): boolean {
+    return this.#lastByEpoch.values().some(last => outcomesOf(historyOf(last)).get(batch) === outcome)
+  }
+
+  /** The highest log start offset that the source or the mirror's own retention has allowed so far. */
+  get deletableOffset(): number {
+    const { retentionMs, retentionBytes } = this.#site.retention
+    const oldestMs = retentionMs < 0 ? Number.NEGATIVE_INFINITY : this.#site.time.nowMs() - retentionMs
+    this.#deletableOffset = Math.max(this.#deletableOffset, this.source.logStartOffset)
+    for (const last of retentionMs < 0 && retentionBytes < 0 ? [] : this.#lastByEpoch.values()) {
+      const batches = historyOf(last)
+      let leftBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
+      const kept = batches.flatMap(({ baseOffset, bytes, timestamps }) => {
+        leftBytes -= bytes.length
+        if (retentionBytes >= 0 && leftBytes >= retentionBytes) return []
+        return timestamps.flatMap((timestamp, delta) => (timestamp >= oldestMs ? baseOffset + delta : []))
+      })
+      const first = kept.find(offset => offset >= this.#deletableOffset) ?? last.lastOffset + 1
+      this.#deletableOffset = Math.max(this.#deletableOffset, first)
+    }
+    return this.#deletableOffset
+  }
+
+  async run(): Promise<void> {
+    const site = this.#site
+    while (!site.isOver) {
+      const leader = site.leadingNode(this.index)
+      try {
+        if (leader) await this.#follow(leader)
+        else await this.#electNode()
+      } catch (error) {
+        const isExpected = error instanceof MirrorLogConflict || error instanceof PartitionUnavailable
+        site.demand(isExpected || leader?.unavailable !== undefined, () => `partition ${this.index}: ${error}`)
+        this.#noteProblem(messageOf(error))
+      }
+      await site.pass(POLL_MS)
+    }
+  }
+
+  async #electNode(): Promise<void> {
+    const { cluster } = this.#site
+    const { leader, isr } = cluster.assignment(this.index)
+    const node = isr.find(id => NODES.includes(id) && cluster.running.includes(id))
+    if (node === undefined || NODES.includes(leader)) return
+    this.#site.note(`node ${node} takes partition ${this.index} from broker ${leader}`)
+    await cluster.elect(node, this.index)
+  }
+
+  async #beginEpoch(): Promise<void> {
+    const site = this.#site
+    const leader = site.leadingNode(this.index)
+    if (!leader) throw new MirrorLogConflict('the leader has changed')
+    const { leaderEpoch, assignment } = leader
+    await site.cluster.elect(assignment.leader, this.index)
+    while (leader.leaderEpoch === leaderEpoch && !leader.unavailable) await site.pass(POLL_MS)
+    if (site.leadingNode(this.index) !== leader) throw new MirrorLogConflict('the leader has changed')
+  }
+
+  /** Returns when the leader or its epoch has changed, or the log was truncated. */
+  async #follow(leader: Partition): Promise<void> {
+    const site = this.#site
+    const replicas = site.cluster.replicas(leader.assignment.leader)
+    if (!replicas) return
+    const log = new LocalMirrorLog(leader, replicas, { reclaim: this.#reclaim, diskSlots: new ByteBudget(1) })
+    const { leaderEpoch } = leader
+    const leads = () => site.leadingNode(this.index) === leader && leader.leaderEpoch === leaderEpoch && !site.isOver
+    if (await this.#reclaimLog(log)) return
+    const last = await log.lastBatch()
+    if (!leads()) return
+    this.#checkResumption(leader, last?.crc)
+    for (; leads(); await site.pass(POLL_MS)) {
+      if ((await this.#reclaimLog(log)) || !leads()) return
+      const batches = this.batchesOf(leader)
+      this.#checkCommitted(leader, batches)
+      const replaced = batches.find((batch, index) => batch !== this.source.batches[index])
+      if (replaced) return await this.#truncate(log, replaced)
+      const sourceLogStart = this.source.logStartOffset
+      if (sourceLogStart > leader.log.logStartOffset)
+        await log.raiseLogStart(sourceLogStart, { reason: 'source_log_start', sourceLogStart })
+      for (let count = batches.length; leads() && this.source.batches[count]?.previous === batches.at(-1); ) {
+        const next = this.#fetch(count)
+        if (next.length === 0) break
+        await this.#append(log, next)
+        count = batches.push(...next)
+      }
+      this.problem = undefined
+    }
+  }
+
+  /** Resolves to true if the log had to go back to the Kafka brokers. */
+  async #reclaimLog(log: LocalMirrorLog): Promise<boolean> {
+    const site = this.#site
+    await log.reclaim()
+    const { lostRange } = log.state()
+    if (!lostRange) return false
+    site.demand(
+      site.hasHadPowerCut,
+      () => `partition ${this.index} reports a loss, although a broker has kept its data`,
+    )
+    site.note(`partition ${this.index} goes back to its brokers: ${JSON.stringify(lostRange)}`)
+    await log.truncate(lostRange.from, evidenceToTruncate(lostRange))
+    site.count('returns to the brokers')
+    return true
+  }
+
+  #fetch(from: number): Batch[] {
+    let bytes = 0
+    return this.source.batches.slice(from, from + 1 + this.#site.below(16)).filter(batch => {
+      bytes += batch.bytes.length
+      return bytes <= BATCH_BYTES_MAX
+    })
+  }
+
+  async #append(log: LocalMirrorLog, batches: readonly Batch[]): Promise<void> {
+    const { logEndOffset: expectedEndOffset, leaderEpoch } = log.state()
+    for (const batch of batches) this.#lastByEpoch.set(leaderEpoch, batch)
+    const result = await log.append(Buffer.concat(batches.map(({ bytes }) => bytes)), {
+      expectedEndOffset,
+      leaderEpoch,
+    })
+    if (result.kind === 'appended') return
+    if (result.reason.includes('lockstep.log.local.max.bytes')) this.#site.count('appends refused at the limit')
+    throw new MirrorLogConflict(result.reason)
+  }
+
+  /** An offset inside the batch must remove all of it. */
+  async #truncate(log: LocalMirrorLog, { baseOffset, lastOffset }: Batch): Promise<void> {
+    const site = this.#site
+    const { logStartOffset } = log.state()
+    const isWhole =
+      baseOffset <= logStartOffset || site.retention.retentionMs >= 0 || site.retention.retentionBytes >= 0
+    const offset = isWhole ? baseOffset : baseOffset + site.below(lastOffset - baseOffset + 1)
+    const isDropped = offset < (site.leadingNode(this.index)?.log.tail.startOffset ?? 0)
+    site.note(`partition ${this.index} is truncated to ${offset}`)
+    const { logEndOffset } = await log.truncate(offset, {
+      reason: 'source_divergence',
+      sharedEnd: offset,
+      policy: 'truncate',
+    })
+    site.demand(
+      logEndOffset === baseOffset,
+      () => `a truncation to ${offset} ends at ${logEndOffset}, not ${baseOffset}`,
+    )
+    site.count(isDropped ? 'truncations below the tail' : 'truncations in the tail')
+  }
+
+  /** The engine compares the last batch with the source, and a stop aborts the open transactions. */
+  #checkResumption(leader: Partition, lastCrc: number | undefined): void {
+    const site = this.#site
+    const { log, name } = leader
+    const batches = this.batchesOf(leader).filter(({ lastOffset }) => lastOffset >= log.logStartOffset)
+    const last = batches.at(-1)
+    site.demand(!last || last.crc === lastCrc, () => `the last batch of ${name} is not that at ${last?.baseOffset}`)
+    const open = [...outcomesOf(this.batchesOf(leader))].flatMap(([batch, outcome]) =>
+      outcome === 'open' ? batch : [],
+    )
+    const known = log.openTransactions()
+    for (const { producerId, firstOffset } of known)
+      site.demand(
+        open.some(batch => batch.producerId === producerId && batch.baseOffset === firstOffset),
+        () => `${name} has an open transaction of producer ${producerId} from ${firstOffset} on, unlike the source`,
+      )
+    for (const { producerId, baseOffset } of open.filter(batch => batches.includes(batch)))
+      site.demand(
+        known.some(each => each.producerId === producerId && each.firstOffset <= baseOffset),
+        () => `${name} does not know the open transaction of producer ${producerId} at offset ${baseOffset}`,
+      )
+    if (known.some(({ firstOffset }) => firstOffset < log.tail.startOffset)) site.count('transactions below the tail')
+  }
+
+  #checkCommitted({ name, highWatermark }: Partition, batches: readonly Batch[]): void {
+    const site = this.#site
+    const needed = historyOf(this.#committed).findLast((batch, index) => batch === this.source.batches[index])
+    const isKept = !needed || batches.includes(needed) || site.hasHadPowerCut
+    site.demand(isKept, () => `${name} has lost the committed batch at offset ${needed?.baseOffset}`)
+    const committed = batches.findLast(({ lastOffset }) => lastOffset < highWatermark)
+    this.#committed = (committed?.lastOffset ?? -1) > (needed?.lastOffset ?? -1) ? committed : needed
+  }
+
+  #noteProblem(problem: string): void {
+    if (problem !== this.problem) this.#site.note(`partition ${this.index} waits: ${problem}`)
+    this.problem = problem
+  }
+}
