@@ -1,12 +1,14 @@
 /** Repeats a request while a node restarts or the link coordinator changes. */
 import { pause } from './pause.ts'
-import { isAway, RestFailure } from './rest-failure.ts'
+import { isAway, NodeUnreachable, RestFailure } from './rest-failure.ts'
 
 export interface RetryOptions {
   /** In the time of `performance.now()`. */
   readonly deadlineMs: number
   readonly intervalMs?: number | undefined
   readonly signal?: AbortSignal | undefined
+  /** Set for a command's first request, where an unreachable node probably means a wrong address. */
+  readonly mustBeReachable?: boolean
   /** Called at the first failure. */
   readonly onUnavailable?: ((error: Error) => void) | undefined
 }
@@ -20,13 +22,14 @@ const isTransient = (error: unknown): error is Error =>
 /** Rejects with the last error after the deadline. `request` must be safe to repeat. */
 export async function retryWhileAway<T>(
   request: () => Promise<T>,
-  { deadlineMs, intervalMs = RETRY_MS, signal, onUnavailable }: RetryOptions,
+  { deadlineMs, intervalMs = RETRY_MS, signal, mustBeReachable, onUnavailable }: RetryOptions,
 ): Promise<T> {
   for (let attempt = 0; ; attempt++) {
     try {
       return await request()
     } catch (error) {
       if (!isTransient(error) || performance.now() > deadlineMs) throw error
+      if (attempt === 0 && mustBeReachable && error instanceof NodeUnreachable) throw error
       if (attempt === 0) onUnavailable?.(error)
       await pause(intervalMs, signal)
       signal?.throwIfAborted()

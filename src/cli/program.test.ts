@@ -1,5 +1,7 @@
 /** The command line tried end to end against a REST server with a fake engine: outputs, prompts and exit codes. */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
 import { OperationalError } from '../core/errors.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
@@ -286,7 +288,25 @@ test('--version and --help exit with 0', async () => {
   strictEqual((await lockstep(new FakeEngine(), ['mirror', '--help'])).code, 0)
 })
 
-test('apply waits for a node that is still taking over as link coordinator', async () => {
+test('apply and group move fail at once if the node is unreachable', async () => {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  let connections = 0
+  server.on('connection', socket => {
+    connections++
+    socket.resetAndDestroy()
+  })
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  try {
+    for (const command of ['apply -f src/cli/fakes/links.yaml', 'group move billing --link west'])
+      match((await lockstepAt(url, command.split(' '))).err, /cannot reach a Lockstep node/)
+  } finally {
+    server.close()
+  }
+  strictEqual(connections, 2)
+})
+
+test('apply waits for a node that is still starting', async () => {
   const engine = new FakeEngine()
   let refusals = 2
   Object.defineProperty(engine, 'ready', { get: () => refusals-- <= 0 })

@@ -8,6 +8,7 @@ import type {
   RawRequestDefaultExpression,
   RawServerDefault,
 } from 'fastify'
+import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { LinkEngine } from '../link/api/engine-api.ts'
 import { clientOf } from './authentication.ts'
@@ -61,6 +62,7 @@ export interface RestContext {
   /** What a mirror keeps of its source, if that is less than every batch. A new link reports it. */
   readonly guarantee?: string
   readonly version: string
+  readonly clock: Clock
   readonly logger: Logger
 }
 

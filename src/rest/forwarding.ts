@@ -1,12 +1,14 @@
 /**
  * Passes requests about links on to the node that is the link coordinator, with the sender that this node has made sure
- * of; any node takes them. Hooked into the application by the server.
+ * of; any node takes them, and waits out a change of the coordinator. Hooked into the application by the server.
  */
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { fetchFailureOf } from '../core/errors.ts'
 import { clientOf } from './authentication.ts'
+import type { RestContext } from './context.ts'
+import { CoordinatorWait } from './coordinator-wait.ts'
 import { restError } from './errors.ts'
 import { FORWARDED_HEADER, type ForwardedRequest, type Forwarding, SIGNED_TIME_HEADER } from './ports.ts'
 
@@ -18,13 +20,24 @@ const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
 
 const COORDINATOR_CHECK_MS = 500
 
+/**
+ * How the response NOT_READY begins, in every release since 0.2.0. A node returns it before the route has done anything. Any other
+ * 503 can follow a change that still takes effect.
+ */
+const NOT_READY_BODY = '{"error_code":50003,"message":"this node is not ready for link requests: '
+
 const forwarded = new WeakSet<FastifyRequest>()
 
 /** Was the answer given by the coordinator, which has asked what the sender may? */
 export const wasForwarded = (request: FastifyRequest): boolean => forwarded.has(request)
 
-/** `isCoordinator`: does this node answer itself? */
-export function forwardToCoordinator(app: FastifyInstance, forwarding: Forwarding, isCoordinator: () => boolean): void {
+/** A request that another node has forwarded never waits here. That node waits, and finds the new coordinator. */
+export function forwardToCoordinator(
+  app: FastifyInstance,
+  forwarding: Forwarding,
+  { engine, clock }: Pick<RestContext, 'engine' | 'clock'>,
+): void {
+  const wait = new CoordinatorWait(clock)
   app.addHook('preHandler', async (request, reply) => {
     const given = request.headers[FORWARDED_HEADER]
     if (typeof given === 'string') {
@@ -34,8 +47,23 @@ export function forwardToCoordinator(app: FastifyInstance, forwarding: Forwardin
       if (time !== undefined) reply.header(SIGNED_TIME_HEADER, time)
       throw restError('LOGIN_REFUSED', { reason: problem })
     }
-    const coordinator = isCoordinator() || !ABOUT_LINKS.test(request.url) ? undefined : forwarding.coordinator()
-    if (coordinator) return await passOn(request, reply, { forwarding, ...coordinator })
+    if (!ABOUT_LINKS.test(request.url)) return
+    const gone = new AbortController()
+    reply.raw.once('close', () => gone.abort())
+    while (!engine.ready) {
+      const coordinator = forwarding.coordinator()
+      const attempt = coordinator && (await passOn(request, reply, { forwarding, ...coordinator }, gone.signal))
+      if (attempt?.isRepeatable === false) {
+        wait.found()
+        return attempt.respond()
+      }
+      if (await wait.mayRetry(gone.signal)) continue
+      // A client that has given up must not find its request carried out later.
+      if (gone.signal.aborted) throw restError('NOT_READY', { reasons: 'the client has disconnected' })
+      // Without a coordinator, the route checks the permissions and then names the reason.
+      return attempt?.respond()
+    }
+    wait.found()
   })
 }
 
@@ -54,18 +82,25 @@ const forwardedPart = (request: FastifyRequest): ForwardedRequest => ({
   body: request.body === undefined || request.body === null ? '' : JSON.stringify(request.body),
 })
 
-async function passOn(
-  request: FastifyRequest,
-  reply: FastifyReply,
-  to: { readonly forwarding: Forwarding; readonly nodeId: number; readonly origin: string },
-): Promise<FastifyReply> {
-  forwarded.add(request)
+interface Target {
+  readonly forwarding: Forwarding
+  readonly nodeId: number
+  readonly origin: string
+}
+
+interface Attempt {
+  /** True if the coordinator has not run the request, or if running it twice changes nothing. */
+  readonly isRepeatable: boolean
+  /** Sends the coordinator's response to the client, or throws if there is none. */
+  readonly respond: () => FastifyReply
+}
+
+async function passOn(request: FastifyRequest, reply: FastifyReply, to: Target, gone: AbortSignal): Promise<Attempt> {
   const part = forwardedPart(request)
-  const gone = new AbortController()
-  reply.raw.once('close', () => gone.abort())
+  const deposed = new AbortController()
   // A coordinator that is frozen or cut off never responds, and never closes the connection.
   const watch = setInterval(() => {
-    if (to.forwarding.coordinator()?.nodeId !== to.nodeId) gone.abort(new Error('it is no longer the coordinator'))
+    if (to.forwarding.coordinator()?.nodeId !== to.nodeId) deposed.abort(new Error('it is no longer the coordinator'))
   }, COORDINATOR_CHECK_MS)
   const { accept, 'last-event-id': lastEventId } = request.headers
   try {
@@ -78,17 +113,40 @@ async function passOn(
         ...(typeof lastEventId === 'string' ? { 'last-event-id': lastEventId } : {}),
       },
       ...(part.body === '' ? {} : { body: part.body }),
-      signal: gone.signal,
+      signal: AbortSignal.any([gone, deposed.signal]),
     })
-    reply.status(response.status)
-    for (const name of PASSED_BACK) {
-      const value = response.headers.get(name)
-      if (value !== null) reply.header(name, value)
+    const refusal = response.status === 503 ? await response.text() : undefined
+    return {
+      isRepeatable: refusal?.startsWith(NOT_READY_BODY) ?? false,
+      respond() {
+        forwarded.add(request)
+        reply.status(response.status)
+        for (const name of PASSED_BACK) {
+          const value = response.headers.get(name)
+          if (value !== null) reply.header(name, value)
+        }
+        return reply.send(refusal ?? (response.body ? Readable.fromWeb(response.body as ReadableStream) : null))
+      },
     }
-    return reply.send(response.body ? Readable.fromWeb(response.body as ReadableStream) : null)
   } catch (error) {
-    throw restError('COORDINATOR_UNREACHABLE', { nodeId: to.nodeId, reason: fetchFailureOf(error) })
+    const isRepeatable = part.method === 'GET' || neverConnected(error)
+    const reason = `${fetchFailureOf(error)}${isRepeatable ? '' : '. The request may still have been carried out'}`
+    return {
+      isRepeatable,
+      respond() {
+        throw restError('COORDINATOR_UNREACHABLE', { nodeId: to.nodeId, reason })
+      },
+    }
   } finally {
     clearInterval(watch)
   }
+}
+
+/** True if the error of `fetch` proves that nothing was sent. A name with several addresses gives an AggregateError. */
+function neverConnected(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.length > 0 && error.errors.every(neverConnected)
+  if (!(error instanceof Error)) return false
+  const { syscall, code } = error as NodeJS.ErrnoException
+  if (syscall === 'connect' || syscall === 'getaddrinfo' || code === 'UND_ERR_CONNECT_TIMEOUT') return true
+  return neverConnected(error.cause)
 }

@@ -81,7 +81,7 @@ export async function buildRestApplication(context: RestContext, tls?: TlsOption
   })
   requireAuthentication(app, context.authenticator, context.forwarding)
   guardDryRuns(app)
-  if (context.forwarding) forwardToCoordinator(app, context.forwarding, () => context.engine.ready)
+  if (context.forwarding) forwardToCoordinator(app, context.forwarding, context)
   app.addHook('onSend', async (request, reply) => {
     const isResponse = request.url.startsWith('/kafka/') && reply.statusCode < 400
     assert(

@@ -20,7 +20,7 @@ import { UsersFile } from './users-file.ts'
 
 export interface RestServerOptions {
   readonly settings: RestSettings
-  readonly application: Omit<RestContext, 'authenticator' | 'access' | 'logger' | 'ui'>
+  readonly application: Omit<RestContext, 'authenticator' | 'access' | 'clock' | 'logger' | 'ui'>
   readonly controller: Pick<Controller, 'image' | 'subscribe'>
   readonly authorizer: Authorizer
   /** How a permission is granted, if not by an ACL. */
@@ -57,6 +57,7 @@ export async function startRest(options: RestServerOptions, startup: Startup): P
       authenticator,
       access,
       ui: page,
+      clock,
       logger,
       hideDeletedMirrors: settings.hideDeletedMirrors,
     },

@@ -306,6 +306,7 @@ export function fakeContext(engine: FakeEngine, change: Partial<RestContext> = {
     metrics: [],
     ui: undefined,
     version: '0.0.0-test',
+    clock: new ManualClock(),
     logger: silentLogger,
     ...change,
   }

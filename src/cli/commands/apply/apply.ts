@@ -1,6 +1,5 @@
 /** `lockstep apply`: validates all changes that links files call for, prints them and then makes them. */
 
-import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { printableLine } from '../../../core/printable.ts'
 import { readStdin } from '../../argument-file.ts'
@@ -32,18 +31,17 @@ interface Change {
   readonly origin: string
 }
 
-/** A node that has just started may not be the link coordinator yet. */
-const TAKEOVER_MS = 30_000
+/** A node returns 503 while it starts. */
+const STARTUP_MS = 30_000
 
 export const applyLinks: CommandAction<Options> = async (context, _args, options) => {
   const isDry = Boolean(options.dryRun || options.check)
   const timeoutMs = lengthOfTime('--timeout', options.timeout ?? '5m')
   const stdin = options.file.includes('-') ? await readStdin() : ''
   const files = readLinksFiles(options.file, stdin)
-  const plan = () => planLinks(context.admin, files)
-  const { plans, problems } = await plan().catch(error => {
-    if (!(error instanceof RestFailure && error.status === 503)) throw error
-    return retryWhileAway(plan, { deadlineMs: performance.now() + Math.min(timeoutMs, TAKEOVER_MS) })
+  const { plans, problems } = await retryWhileAway(() => planLinks(context.admin, files), {
+    deadlineMs: performance.now() + Math.min(timeoutMs, STARTUP_MS),
+    mustBeReachable: true,
   })
   const changes = plans.flatMap(changesIn)
   const unconfirmed = missingFlags(changes, options)

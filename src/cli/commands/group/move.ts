@@ -40,13 +40,14 @@ async function whenReady(
   { link, group, deadlineMs, signal }: { link: string; group: string; deadlineMs: number; signal: AbortSignal },
 ): Promise<MoveGroupResponse> {
   const progress = new ProgressLines(terminal)
+  const showWaiting = ({ message }: Error): void => progress.show([{ name: 'Waiting', text: message }])
   for (let attempt = 0; ; attempt++) {
     try {
-      const request = () => admin.moveGroup(link, group)
-      return await (attempt === 0 ? request() : retryWhileAway(request, { deadlineMs, signal }))
+      const options = { deadlineMs, signal, mustBeReachable: attempt === 0, onUnavailable: showWaiting }
+      return await retryWhileAway(() => admin.moveGroup(link, group), options)
     } catch (error) {
       if (!(error instanceof RestFailure && error.status === 409) || performance.now() > deadlineMs) throw error
-      progress.show([{ name: 'Waiting', text: error.message }])
+      showWaiting(error)
     }
     await pause(POLL_MS, signal)
     if (signal.aborted) throw new Interrupted('\nStopped waiting. The group is still synced.')
