@@ -1,7 +1,7 @@
 /** This version opens what each release stored, works beside it, and keeps its public surface. */
 import { deepStrictEqual, doesNotMatch, ok, rejects } from 'node:assert/strict'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { describe, type TestContext, test } from 'node:test'
 import { repositoryRoot } from '../../support/cache.ts'
 import { eventually } from '../../support/eventually.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
@@ -9,61 +9,75 @@ import { startJoinedNode } from '../../support/kafka/joined-node.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout, type Tool } from '../../support/requirements.ts'
+import { partitionsAt } from '../../support/scenarios/broker-view.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { createTopic, fill } from '../../support/scenarios/peers-fixture.ts'
 import { assertClientModeUpgrade } from '../../support/upgrade/client-mode-upgrade.ts'
 import { Deployment, RESOURCES } from '../../support/upgrade/deployment.ts'
 import { ForwardingLink } from '../../support/upgrade/forwarding-link.ts'
-import { assertPeersUpgrade } from '../../support/upgrade/peers-upgrade.ts'
+import { assertCopy, assertPeersUpgrade, peerOf } from '../../support/upgrade/peers-upgrade.ts'
 import {
+  isBefore,
   previousRelease,
-  RELEASES,
+  RELEASE_NAMES,
   type Release,
   skipWithoutHistory,
   startUpgraded,
 } from '../../support/upgrade/previous-release.ts'
 import { declaredSurface, missingFrom, servedSurface } from '../../support/upgrade/public-surface.ts'
 import { assertRegexRollback, regexFilters } from '../../support/upgrade/regex-rollback.ts'
-import { assertTailRollback } from '../../support/upgrade/tail-rollback.ts'
+import { assertTailsReadable, assertUserKnown, exportTails, withUsersFile } from '../../support/upgrade/stored-files.ts'
+import { TailUpgrade } from '../../support/upgrade/tail-upgrade.ts'
 
 /** Client mode, produce forwarding and REGEX filters came with 0.3.0. */
-const isBeforeFormat3 = (release: Release): boolean => release === '0.1.0' || release === '0.2.0'
+const isBeforeFormat3 = (release: Release): boolean => isBefore(release, '0.3.0')
 
-for (const release of (Object.keys(RELEASES) as Release[]).reverse()) {
-  const scenario = (name: string, run: (opened: Opened, root: string) => Promise<void>, ...tools: Tool[]) =>
-    test(name, { skip: skipWithoutHistory() || skipWithout(...tools) }, async t => {
-      const opened = new Opened()
-      t.after(() => opened.close())
-      await run(opened, await previousRelease(release))
-    })
+const WAIT = { intervalMs: 300 }
 
-  scenario(
-    `two joined nodes are upgraded from ${release} one after the other`,
-    (opened, root) => assertJoinedUpgrade(opened, root, release),
-    'java',
-  )
-  if (isBeforeFormat3(release)) {
-    scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
-  } else if (release === '0.3.0') {
-    scenario(
-      `two nodes in client mode are upgraded from ${release} one after the other`,
-      assertClientModeUpgrade,
-      'java',
+type Scenario = (opened: Opened, root: string, release: Release) => Promise<void>
+
+/** The scenarios share nothing, and spend much of their time waiting for sessions, syncs and elections. */
+describe('upgrades', { skip: skipWithoutHistory(), concurrency: 2 }, () => {
+  test('a joined node with a disk limit', { skip: skipWithout('java'), concurrency: 1 }, async t => {
+    const site = await TailUpgrade.start(openedFor(t))
+    await t.test('every release before 0.4.0 refuses its tails, until the node has copied its logs in full', () =>
+      site.assertRefusedBy(RELEASE_NAMES.filter(release => isBefore(release, '0.4.0'))),
     )
-    scenario(`peers are upgraded from ${release}, with forwarded producers, users and a tail`, assertPeersUpgrade)
-  }
-  scenario(`a standalone node is upgraded from ${release} after kill -9`, assertStandaloneUpgrade)
-  scenario(`every command, flag, property, metric, error and export of ${release} still exists`, (_, root) =>
-    assertSurfaceKept(root, release),
-  )
-}
+    await t.test('is upgraded from 0.4.0 after kill -9, with its tails and recovery points, and rolled back', () =>
+      site.assertUpgradedFrom('0.4.0'),
+    )
+  })
 
-test('every release before 0.4.0 refuses a data directory with tails, until the node has copied its logs in full', {
-  skip: skipWithoutHistory() || skipWithout('java'),
-}, async t => {
+  for (const release of RELEASE_NAMES.toReversed()) {
+    const scenario = (name: string, run: Scenario, ...tools: Tool[]) =>
+      test(name, { skip: skipWithout(...tools) }, async t => run(openedFor(t), await previousRelease(release), release))
+
+    scenario(`two joined nodes are upgraded from ${release} one after the other`, assertJoinedUpgrade, 'java')
+    if (isBeforeFormat3(release)) {
+      scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
+    } else {
+      scenario(
+        `two nodes in client mode are upgraded from ${release} one after the other`,
+        assertClientModeUpgrade,
+        'java',
+      )
+      scenario(`peers are upgraded from ${release}, with forwarded producers`, assertPeersUpgrade)
+    }
+    scenario(
+      `a standalone node is upgraded from ${release} after kill -9, with users and an exported tail`,
+      assertStandaloneUpgrade,
+    )
+    scenario(`every command, flag, property, metric, error and export of ${release} still exists`, (_, root) =>
+      assertSurfaceKept(root, release),
+    )
+  }
+})
+
+function openedFor(t: TestContext): Opened {
   const opened = new Opened()
   t.after(() => opened.close())
-  await assertTailRollback(opened, await Promise.all((['0.1.0', '0.2.0', '0.3.0'] as const).map(previousRelease)))
-})
+  return opened
+}
 
 async function assertSurfaceKept(root: string, release: Release): Promise<void> {
   const released = await declaredSurface(root)
@@ -72,15 +86,25 @@ async function assertSurfaceKept(root: string, release: Release): Promise<void> 
     'node-properties rest.listeners',
     'metrics lockstep_mirror_lag_records',
     ...(release === '0.1.0' ? [] : ['export MirrorData', 'export RestFailure', 'AdminClient createLink']),
+    ...(isBefore(release, '0.4.0') ? [] : ['group move --link VALUE', 'node-properties lockstep.log.local.max.bytes']),
   ]
   deepStrictEqual(missingFrom(released, samples), [])
   deepStrictEqual(missingFrom(await declaredSurface(repositoryRoot), released), [])
 }
 
 async function assertStandaloneUpgrade(opened: Opened, root: string): Promise<void> {
-  const node = await opened.add(LockstepNode.start({ root }))
+  const node = await opened.add(LockstepNode.start({ root, properties: await withUsersFile(opened, root) }))
   const deployment = await Deployment.start(opened, node.bootstrap)
   await deployment.populate(node)
+  const configs = { 'metadata.max.age.ms': '1000' }
+  const [own, other] = [
+    await peerOf(node, deployment.sourceNode, configs),
+    await peerOf(deployment.sourceNode, node, configs),
+  ]
+  await createTopic(own, 'restored', 2)
+  await other.link.mirror('restored')
+  await other.link.failOver(['restored'])
+  const tails = await exportTails(own, 'restored')
   const released = await snapshot(deployment, [node])
   ok(released.some(item => /^openapi .*failover post responses 200 .* mirror_topic_name type string$/.test(item)))
   await node.kill()
@@ -90,6 +114,8 @@ async function assertStandaloneUpgrade(opened: Opened, root: string): Promise<vo
     intervalMs: 1000,
   })
   await deployment.assertOperable(node)
+  await fill(other, 'restored', 'after the upgrade')
+  await Promise.all([assertCopy(own, other, 'restored'), assertTailsReadable(root, tails), assertUserKnown(node)])
 }
 
 async function assertJoinedUpgrade(opened: Opened, root: string, release: Release): Promise<void> {
@@ -99,10 +125,15 @@ async function assertJoinedUpgrade(opened: Opened, root: string, release: Releas
   const properties = { 'lockstep.secret.key.file': join(first.dataDirectory, 'lockstep-secret.key') }
   const second = await opened.add(startJoinedNode(cluster, { root, nodeId: 1002, properties }))
   const deployment = await Deployment.start(opened, cluster.bootstrap)
+  // The releases refuse link requests while the state topic is reassigned.
+  await eventually(
+    async () => ok((await partitionsAt(first.bootstrap, '__lockstep_state'))[0]?.isr.includes(1002)),
+    WAIT,
+  )
   await deployment.populate(first)
   const forwarding = isBeforeFormat3(release) ? undefined : await ForwardingLink.start(opened, cluster, first)
   await forwarding?.promote('promoted-before')
-  const released = await eventually(() => snapshot(deployment, [first, second]))
+  const released = await eventually(() => snapshot(deployment, [first, second]), WAIT)
 
   await first.stop()
   await startUpgraded(first)
@@ -111,8 +142,8 @@ async function assertJoinedUpgrade(opened: Opened, root: string, release: Releas
 
   // The upgraded node coordinates and writes state, which the old node must read in order to mirror its partitions.
   await second.stop()
-  await eventually(() => MirrorLink.of(first, 'main').must('pause', ['active']))
-  await eventually(() => MirrorLink.of(first, 'main').must('resume', ['active']))
+  await MirrorLink.of(first, 'main').must('pause', ['active'])
+  await MirrorLink.of(first, 'main').must('resume', ['active'])
   await second.start()
   await deployment.assertRunning(second)
   if (isBeforeFormat3(release)) await assertRegexRefused(first)
@@ -123,7 +154,10 @@ async function assertJoinedUpgrade(opened: Opened, root: string, release: Releas
   await second.stop()
   await startUpgraded(second)
   await deployment.assertRunning(second)
-  await eventually(async () => deepStrictEqual(missingFrom(await snapshot(deployment, [first, second]), released), []))
+  await eventually(
+    async () => deepStrictEqual(missingFrom(await snapshot(deployment, [first, second]), released), []),
+    WAIT,
+  )
   await deployment.assertOperable(second)
   await forwarding?.cutOver()
 }

@@ -15,8 +15,11 @@ import { TopicSide } from '../scenarios/topic-side.ts'
 import { passwordLinkConfigs, passwordListener } from '../security/password-source.ts'
 import { authOf, grant, securityOf } from '../security/plain-cluster.ts'
 import { writeSecretKey } from '../security/secret-key-file.ts'
+import { allow } from '../security/secured-cluster.ts'
 import { DatedFillers } from './dated-fillers.ts'
+import { isBefore, type Release } from './previous-release.ts'
 import { missingFrom, servedSurface } from './public-surface.ts'
+import { StoredRecoveryPoint } from './stored-recovery-point.ts'
 
 const WAIT = { intervalMs: 200 }
 const START_OFFSET = 1000
@@ -29,6 +32,10 @@ const RESOURCES = ['', '/nodes', '/links', ...['', '/configs', '/mirrors'].map(p
 /** With several partitions, both nodes write. */
 const PARTITIONS = [0, 1, 2, 3]
 const TOPICS = ['active', 'paused', 'promoted']
+const ON_SOME_TOPICS = ['active', 'promoted'].flatMap(topic => [
+  ...allow('lockstep', ['TOPIC', topic], 'CREATE', 'READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'),
+  ...allow('app', ['TOPIC', topic], 'READ', 'WRITE'),
+])
 
 interface Site {
   readonly there: TopicSide
@@ -39,14 +46,23 @@ interface Site {
   readonly startNode: (root: string, properties?: Readonly<Record<string, string>>) => Promise<LockstepNode>
 }
 
-export async function assertClientModeUpgrade(opened: Opened, root: string): Promise<void> {
-  const site = await startSite(opened)
+export async function assertClientModeUpgrade(opened: Opened, root: string, release: Release): Promise<void> {
+  const isOpen = !isBefore(release, '0.4.0')
+  const site = await startSite(opened, isOpen)
   const { there, here, startNode } = site
   const aclsBefore = await aclsOf(here)
   const [first, second] = await Promise.all([startNode(root, SLOW_FILL), startNode(root, SLOW_FILL), fillSource(there)])
-  const [datedFillers] = await Promise.all([DatedFillers.create(site, first), populate(site, first)])
+  const [datedFillers, point] = await Promise.all([
+    release === '0.3.0' ? DatedFillers.create(site, first) : undefined,
+    isBefore(release, '0.4.0') ? undefined : StoredRecoveryPoint.create(site, first),
+    populate(site, first),
+  ])
   await beginFill(site, first)
   const released = await eventually(() => snapshot(site, [first, second]), WAIT)
+  strictEqual(
+    released.some(item => /paused.*User:lockstep/.test(item)),
+    isOpen,
+  )
 
   await first.stop()
   const upgraded = await startNode(repositoryRoot)
@@ -58,7 +74,11 @@ export async function assertClientModeUpgrade(opened: Opened, root: string): Pro
   await assertMirrored(site, 'filling')
   await eventually(async () => deepStrictEqual(missingFrom(await snapshot(site, nodes), released), []), WAIT)
 
-  await Promise.all([assertOperable(site, upgraded), datedFillers.assertDetectedAndRemedied(upgraded)])
+  await Promise.all([
+    assertOperable(site, upgraded),
+    datedFillers?.assertDetectedAndRemedied(upgraded),
+    point?.assertFailoverRewinds(upgraded),
+  ])
   deepStrictEqual(await aclsOf(here), aclsBefore)
 }
 
@@ -67,7 +87,7 @@ async function assertOperable(site: Site, node: LockstepNode): Promise<void> {
   const { there, here, application } = site
   const link = MirrorLink.of(node, 'main')
   await transact(there, 'paused')
-  await eventually(() => link.must('resume', ['paused']), WAIT)
+  await link.must('resume', ['paused'])
   const mirrors = ['active', 'paused', 'filling']
   await eventually(() => link.must('promote', mirrors), WAIT)
   for (const topic of mirrors) await link.waitForStatus(topic, 'STOPPED')
@@ -79,13 +99,17 @@ async function assertOperable(site: Site, node: LockstepNode): Promise<void> {
   }
 }
 
-async function startSite(opened: Opened): Promise<Site> {
+/**
+ * `isOpen` allows access without an ACL. Since 0.4.0, the nodes then fence a mirror that has no ACL by granting
+ * themselves access. They fence the others with a DENY, as on any cluster.
+ */
+async function startSite(opened: Opened, isOpen: boolean): Promise<Site> {
   const [port = 0] = await freePorts(1)
   const [cluster, source, driver] = await opened.all<[KafkaCluster, LockstepNode, JavaDriver]>([
     KafkaCluster.start({
       version: '4.3.1',
       brokers: { combined: 1, more: 1 },
-      properties: { ...securityOf('broker'), ...SMALL_SEGMENTS },
+      properties: { ...securityOf('broker'), ...SMALL_SEGMENTS, 'allow.everyone.if.no.acl.found': String(isOpen) },
     }),
     LockstepNode.start(passwordListener(port)),
     JavaDriver.start({ version: '4.3.1' }),
@@ -93,7 +117,7 @@ async function startSite(opened: Opened): Promise<Site> {
   const { bootstrap, clusterId } = cluster
   const sideOf = (user: 'admin' | 'app') =>
     new TopicSide(driver, { bootstrap, dataDirectory: cluster.node(1).dataDirectory, auth: authOf(user) })
-  await grant(cluster, sideOf('admin'), [...NODE_PERMISSIONS, ...APPLICATION_PERMISSIONS])
+  await grant(cluster, sideOf('admin'), isOpen ? ON_SOME_TOPICS : [...NODE_PERMISSIONS, ...APPLICATION_PERMISSIONS])
   const shared = clientNodeProperties(cluster, 'lockstep', await writeSecretKey(opened))
   return {
     there: new TopicSide(driver, source),

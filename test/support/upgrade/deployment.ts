@@ -93,17 +93,21 @@ interface Sides {
 }
 
 export class Deployment {
+  /** Runs this version. */
+  readonly sourceNode: LockstepNode
   readonly #sides: Sides
   #committedOffset = 0
 
-  private constructor(sides: Sides) {
+  private constructor(sourceNode: LockstepNode, sides: Sides) {
+    this.sourceNode = sourceNode
     this.#sides = sides
   }
 
   /** Starts a source with its topics. `destination` is the bootstrap server of the cluster that will be upgraded. */
   static async start(opened: Opened, destination: string): Promise<Deployment> {
     const [port = 0] = await freePorts(1)
-    const { bootstrap } = await opened.add(LockstepNode.start(passwordListener(port)))
+    const sourceNode = await opened.add(LockstepNode.start(passwordListener(port)))
+    const { bootstrap } = sourceNode
     const source = await opened.add(connect(bootstrap))
     await source.admin.createTopics({ topics: TOPICS.map(topic => ({ topic, numPartitions: PARTITIONS.length })) })
     for (const topic of TOPICS) await source.producer.send({ topic, messages: MESSAGES })
@@ -115,7 +119,7 @@ export class Deployment {
     await opened.add(producer.connect().then(() => ({ close: () => producer.disconnect() })))
     const transaction = await producer.transaction()
     await transaction.send({ topic: 'promoting', messages: MESSAGES })
-    return new Deployment({
+    return new Deployment(sourceNode, {
       source,
       destination: await opened.add(connect(destination)),
       bootstrap: `127.0.0.1:${port}`,
@@ -194,7 +198,7 @@ export class Deployment {
     const { source, destination, bootstrap, commitOpenTransaction } = this.#sides
     const main = MirrorLink.of(node, 'main')
     await rejects(destination.producer.send({ topic: 'paused', messages: MESSAGES }), { name: 'KafkaJSProtocolError' })
-    await eventually(() => main.must('resume', ['paused']))
+    await main.must('resume', ['paused'])
     await MirrorLink.of(node, 'paused').alter({ 'cluster.link.paused': 'false' })
     await MirrorLink.of(node, 'unreachable').alter({ 'bootstrap.servers': bootstrap })
     await MirrorLink.of(node, 'refused').alter(passwordLinkConfigs)

@@ -14,6 +14,12 @@ export const RELEASES = {
 } as const
 export type Release = keyof typeof RELEASES
 
+/** Oldest first. */
+export const RELEASE_NAMES = Object.keys(RELEASES) as Release[]
+
+export const isBefore = (release: Release, other: Release): boolean =>
+  RELEASE_NAMES.indexOf(release) < RELEASE_NAMES.indexOf(other)
+
 const PATHS = ['src', 'scripts', 'docs/generated', 'package.json', 'package-lock.json', '.npmrc']
 const run = promisify(execFile)
 
