@@ -1,4 +1,8 @@
 // A small fetch-based client of a node's REST v3 for suites; not the product's own client, so that it proves the API.
+import { setTimeout as delay } from 'node:timers/promises'
+
+const TAKEOVER_MS = 5000
+const TAKING_OVER = /answered 503: .*not ready for link requests: this node is taking over as link coordinator"/
 
 /** An answer, whatever its status. */
 export interface RestResponse {
@@ -45,10 +49,18 @@ export class RestClient {
     return { status: response.status, body: text === '' ? undefined : isJson ? JSON.parse(text) : text }
   }
 
-  /** One request below `/kafka/v3/clusters/{cluster_id}`; a status of 400 or more throws RestError. */
+  /**
+   * One request below `/kafka/v3/clusters/{cluster_id}`; a status of 400 or more throws RestError. Any reassignment of
+   * the state topic makes the coordinator refuse requests for a moment, so this retries that refusal, as the CLI does.
+   */
   async call(method: string, path: string, body?: object): Promise<unknown> {
-    const response = await this.request(method, `${this.#clusterPath}${path}`, body)
-    if (response.status >= 400) throw new RestError(`${method} ${path}`, response)
-    return response.body
+    const deadlineMs = performance.now() + TAKEOVER_MS
+    for (;;) {
+      const response = await this.request(method, `${this.#clusterPath}${path}`, body)
+      if (response.status < 400) return response.body
+      const error = new RestError(`${method} ${path}`, response)
+      if (!TAKING_OVER.test(error.message) || performance.now() >= deadlineMs) throw error
+      await delay(100)
+    }
   }
 }
