@@ -39,7 +39,7 @@ test('a large partition is not audited at every gap, and still loses no tombston
   await fixture.mirrorAll(1)
   source.batches.splice(1, 1)
   await fixture.mirrorAll(4)
-  equal(contents().replace(/^\S+ /, ''), '1:a=1 2:b=1 4:c=1 5:a= 8:c=1 10:c=1 12:c=1 13:b= 14:c=1')
+  equal(contents().split(' ').slice(1).join(' '), '1:a=1 2:b=1 4:c=1 5:a= 8:c=1 10:c=1 12:c=1 13:b= 14:c=1')
   equal(audits, 3)
 })
 
