@@ -139,6 +139,8 @@ async function follow(directory: string, report: string, before: (command: strin
   for (const command of commands) {
     await before(command)
     if (/^lockstep server \S+ \S+$/.test(command)) {
+      // The background job empties the file only later, so the log of an earlier node would count.
+      await rm(join(folder, 'node.log'), { force: true })
       await run(`${command} > node.log 2>&1 &`)
       await eventually(async () => match(await readFile(join(folder, 'node.log'), 'utf8'), /the node is ready/), WAIT)
     } else if (command.startsWith('lockstep cutover')) await eventually(() => run(command), WAIT)
