@@ -4,7 +4,10 @@
  */
 import type { RetentionLimits } from '../core/retention-limits.ts'
 import { recordsIn } from '../protocol/batches/records-of.ts'
-import { batchesOf, type OffsetRange, type SearchedLog } from './time-search.ts'
+import { batchesOf, type OffsetRange, partsFromEnd, type SearchedLog } from './time-search.ts'
+
+/** How much one read of the check should return. */
+export const CHECKED_BYTES = 64 * 1024
 
 export interface PlannedDeletion extends OffsetRange {
   readonly limits: RetentionLimits
@@ -49,9 +52,8 @@ async function lastRecords(
 ): Promise<{ readonly newest: bigint; readonly endOffset: number } | undefined> {
   let endOffset = range.startOffset
   let newest: bigint | undefined
-  for (let end = range.endOffset, span = 1; newest === undefined && end > range.startOffset; span *= 4) {
-    const from = Math.max(range.startOffset, end - span)
-    for await (const { header, bytes } of batchesOf(log, { startOffset: from, endOffset: end })) {
+  for (const part of partsFromEnd(range)) {
+    for await (const { header, bytes } of batchesOf(log, part)) {
       if (header.recordCount === 0) continue
       const isWhole = header.baseOffset >= range.startOffset && header.lastOffset < range.endOffset
       const records = isWhole
@@ -63,7 +65,7 @@ async function lastRecords(
         endOffset = Math.max(endOffset, offset + 1)
       }
     }
-    end = from
+    if (newest !== undefined) return { newest, endOffset }
   }
-  return newest === undefined ? undefined : { newest, endOffset }
+  return undefined
 }

@@ -94,6 +94,12 @@ export async function* batchesOf(
   }
 }
 
+/** Ever longer parts of the range, from its end backwards, because compaction may have emptied the last ones. */
+export function* partsFromEnd({ startOffset, endOffset }: OffsetRange): Generator<OffsetRange> {
+  for (let end = endOffset, span = 1; end > startOffset; end -= span, span *= 4)
+    yield { startOffset: Math.max(startOffset, end - span), endOffset: end }
+}
+
 /** True if the broker reports a largest timestamp below this one. Servers that only imitate Kafka may refuse that. */
 async function isAfterAll(log: SearchedLog, timestamp: bigint): Promise<boolean> {
   const newest = await log.list(MAX_TIMESTAMP).catch(error => {

@@ -1,7 +1,7 @@
 /** Periodically deletes old segments of led partitions, by `retention.ms` and `retention.bytes`. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { checkRetention } from '../client/retention-check.ts'
+import { CHECKED_BYTES, checkRetention } from '../client/retention-check.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
@@ -10,11 +10,12 @@ import type { Logger } from '../core/logger.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { LogError } from '../log/log-error.ts'
+import { batchReader } from './log-batches.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 import { deleteBelow } from './remove-records.ts'
 import type { RetentionGate } from './retention-gate.ts'
-import { retainedFrom } from './tail/tail-retention.ts'
+import { tailRetentionEvidence } from './tail/tail-retention.ts'
 
 export interface LogRetentionOptions {
   readonly replicas: {
@@ -39,7 +40,6 @@ interface Decision {
 
 /** Kafka's delay before the first check. */
 const FIRST_DELAY_MS = 30_000
-const CHECKED_BYTES = 64 * 1024
 /** If the wall clock gains this much on the monotonic clock between checks, it was set or the machine was suspended. */
 const CLOCK_JUMP_MS = 3_600_000
 /**
@@ -121,7 +121,7 @@ export class LogRetention {
     if (!limits) return
     const { isPartial } = log.tail
     const evidence = isPartial
-      ? await retainedFrom(partition, limits, nowMs)
+      ? await tailRetentionEvidence(partition, limits, nowMs)
       : await log.retentionEvidence(highWatermark, { nowMs, limits })
     // After a drop, the local segments say nothing about the records before them.
     if (!evidence || evidence.endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial) return
@@ -146,11 +146,7 @@ export class LogRetention {
     // Compaction has shrunk the dropped ranges by an unknown amount.
     const sizes = isPartial && settings.compacts ? [] : log.tail.sizes
     const keptBytes = sizes.reduce((sum, range) => sum + (range.baseOffset >= endOffset ? range.sizeBytes : 0), 0)
-    const read = async (offset: number): Promise<Buffer> => {
-      const found = await whole.read({ offset, maxOffset: Infinity, maxBytes: CHECKED_BYTES, minOneBatch: true })
-      if (found.kind !== 'batches') throw new Error(`offset ${offset} is no longer in the log`)
-      return found.records
-    }
+    const read = batchReader(whole, CHECKED_BYTES)
     const deletion = { startOffset: log.logStartOffset, endOffset, limits, nowMs, keptBytes }
     const verdict = await checkRetention({ read }, deletion).catch(error => {
       this.#logger.warn('retention was not applied', { partition: name, error: messageOf(error) })

@@ -118,6 +118,32 @@ test('a mirror that is not empty is extended over a hole', async () => {
   await bench.close()
 })
 
+test('followers can pass a skipped range, because a marker for an unused producer id ends it', async () => {
+  const { bench, partition, mirror, append, batches } = await openMirror()
+  await partition.lead(assignmentOf({ leaderEpoch: EPOCH, replicas: [1, 2], isr: [1, 2] }))
+  await append(batchAt(0, { producerId: 0n, producerEpoch: 0, baseSequence: 0, transactional: true }))
+  strictEqual((await mirror.startAt(50)).logEndOffset, 50)
+  await mirror.startAt(50)
+  const [marker, ...others] = batchesIn(await batches(1))
+  deepStrictEqual([marker?.baseOffset, marker?.producerId, marker?.producerEpoch, others], [49, 1n, -1, []])
+  deepStrictEqual(
+    mirror.openTransactions().map(({ producerId }) => producerId),
+    [0n],
+  )
+  await bench.close()
+})
+
+test('a truncation leaves no offset gap at the end of a log that has followers', async () => {
+  const { bench, partition, mirror, append } = await openMirror()
+  await append(Buffer.concat([batchAt(3), batchAt(40), batchAt(90), batchAt(91)]))
+  await partition.lead(assignmentOf({ leaderEpoch: EPOCH + 1, replicas: [1, 2], isr: [1, 2] }))
+  const ends = []
+  for (const recordedOffset of [91, 90, 20, 3])
+    ends.push((await mirror.truncate(recordedOffset, { reason: 'restore', recordedOffset })).logEndOffset)
+  deepStrictEqual(ends, [91, 41, 4, 0])
+  await bench.close()
+})
+
 test('the log start follows, never above the high watermark and never back', async () => {
   const { bench, mirror, append } = await openMirror()
   for (let offset = 0; offset < 5; offset++) await append(batchAt(offset))

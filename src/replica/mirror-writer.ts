@@ -8,10 +8,10 @@ import type { LostRange } from '../core/lost-range.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
-import { batchesIn } from '../protocol/batches/batch-iteration.ts'
 import { buildEndMarker } from '../protocol/batches/control-batch.ts'
 import { isForwardedBy, localProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker, hasProducerState } from '../protocol/batches/reset-marker.ts'
+import { lastBatchIn } from './log-batches.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 import { deleteBelow, restartEmpty, truncateFrom } from './remove-records.ts'
@@ -97,17 +97,21 @@ export class MirrorWriter {
     })
   }
 
-  /** Makes an empty log start at `offset`. Otherwise advances the log end to it, which leaves an offset gap. */
-  startAt(offset: number): Promise<MirrorState> {
-    return this.#write(async () => {
-      const { log } = this.#partition
+  /**
+   * Makes an empty log start at `offset`. Otherwise advances the log end to it, which leaves an offset gap. A follower
+   * passes a gap only with the batch after it, so a log with followers gets a marker at the last offset of the gap.
+   */
+  async startAt(offset: number): Promise<MirrorState> {
+    await this.completeProducers()
+    return await this.#write(async () => {
+      const { log, assignment } = this.#partition
       if (log.logStartOffset === log.logEndOffset) {
         await restartEmpty(this.#partition, offset)
         this.#partition.truncated()
-      } else {
+      } else if (assignment.replicas.length === 1) {
         await log.extendTo(offset)
         this.#partition.appended(0)
-      }
+      } else if (offset > log.logEndOffset) await this.#appendResets([this.#unusedProducerId()], offset - 1)
     })
   }
 
@@ -128,22 +132,14 @@ export class MirrorWriter {
   }
 
   /**
-   * Truncates the log to `offset`, or to the start of the batch that contains it. Rejects with LogError 'conflict' if
-   * followers could not detect the truncation. The caller must then start a new leader epoch.
+   * Truncates the log to `wanted`, or to the start of the batch that contains it. With followers, an offset gap before
+   * that goes too. Rejects with LogError 'conflict' if followers could not detect the truncation. The caller must then
+   * start a new leader epoch.
    */
   async truncate(wanted: number, evidence: TruncationEvidence): Promise<MirrorState> {
-    const { log, whole, highWatermark } = this.#partition
-    // The log cannot find the start of a batch that it has dropped, or may drop before the truncation runs.
-    const mayBeDropped =
-      this.#partition.tails &&
-      wanted > log.logStartOffset &&
-      wanted < highWatermark &&
-      // A broker's log ends with a whole batch.
-      evidence.reason !== 'brokers_log_end'
-    const found =
-      mayBeDropped && (await whole.read({ offset: wanted, maxBytes: 1, maxOffset: Infinity, minOneBatch: true }))
-    const [batch] = found && found.kind === 'batches' ? batchesIn(found.records) : []
-    const offset = Math.min(wanted, Math.max(batch?.baseOffset ?? wanted, log.logStartOffset))
+    const { log } = this.#partition
+    // A broker's log ends with a whole batch, and no broker may be in sync to confirm that.
+    const offset = evidence.reason === 'brokers_log_end' ? wanted : await this.#endOfBatchesBelow(wanted)
     return await this.#write(async () => {
       if (this.#partition.truncationNeedsNewEpoch(offset))
         throw new LogError(
@@ -190,26 +186,51 @@ export class MirrorWriter {
   /** Appends a reset marker for each of these producers that is neither reset nor adopted yet. */
   async resetProducers(producerIds: readonly bigint[]): Promise<void> {
     await this.#write(async () => {
-      const { log, leaderEpoch } = this.#partition
+      const { log } = this.#partition
       const pending = new Set(producerIds)
       for (const producer of log.producers()) if (!hasProducerState(producer)) pending.delete(producer.producerId)
       for (const producerId of await this.#adoptedProducers()) pending.delete(producerId)
-      const timestamp = await this.#markerTimestamp()
-      const ids = [...pending]
-      for (let from = 0; from < ids.length; from += MARKERS_PER_APPEND) {
-        const endOffset = log.logEndOffset
-        const markerOf = (producerId: bigint, index: number): Buffer =>
-          buildResetMarker({ producerId, offset: endOffset + index, timestamp, leaderEpoch })
-        const markers = Buffer.concat(ids.slice(from, from + MARKERS_PER_APPEND).map(markerOf))
-        await log.appendMirror(markers, { leaderEpoch, expectedEndOffset: endOffset })
-        this.#partition.appended(markers.length)
-      }
+      await this.#appendResets([...pending], log.logEndOffset)
     })
   }
 
   /** Resolves when everything appended before the call is on disk. */
   flush(): Promise<void> {
     return this.#reportingFailure(() => this.#partition.log.flush())
+  }
+
+  /**
+   * A follower that ends before an offset gap at the end of the log could never join the ISR. A log without followers
+   * finds the start of a batch itself, unless it has dropped that batch.
+   */
+  async #endOfBatchesBelow(offset: number): Promise<number> {
+    const { log, whole, assignment } = this.#partition
+    const { logStartOffset: startOffset, logEndOffset } = log
+    const isAlone = assignment.replicas.length === 1 && !log.tail.isPartial
+    if (isAlone || offset <= startOffset || offset >= logEndOffset) return offset
+    const last = await lastBatchIn(whole, { startOffset, endOffset: offset })
+    return last ? last.lastOffset + 1 : startOffset
+  }
+
+  /** A reset marker for this id ends no transaction, and makes no replica forget a producer that can still retry. */
+  #unusedProducerId(): bigint {
+    const used = new Set([...this.#partition.log.producers()].filter(hasProducerState).map(each => each.producerId))
+    let producerId = 0n
+    while (used.has(producerId)) producerId++
+    return producerId
+  }
+
+  /** Appends a reset marker for each id, from `firstOffset` on. */
+  async #appendResets(producerIds: readonly bigint[], firstOffset: number): Promise<void> {
+    const { log, leaderEpoch } = this.#partition
+    const timestamp = await this.#markerTimestamp()
+    for (let from = 0; from < producerIds.length; from += MARKERS_PER_APPEND) {
+      const markerOf = (producerId: bigint, index: number): Buffer =>
+        buildResetMarker({ producerId, offset: firstOffset + from + index, timestamp, leaderEpoch })
+      const markers = Buffer.concat(producerIds.slice(from, from + MARKERS_PER_APPEND).map(markerOf))
+      await log.appendMirror(markers, { leaderEpoch, expectedEndOffset: log.logEndOffset })
+      this.#partition.appended(markers.length)
+    }
   }
 
   /**

@@ -3,7 +3,7 @@
  * and such a mirror does not follow the source's log start offset, so nothing else would delete its records.
  */
 import type { SourcePartitions } from '../../client/leader-requests.ts'
-import { checkRetention } from '../../client/retention-check.ts'
+import { CHECKED_BYTES, checkRetention } from '../../client/retention-check.ts'
 import { mapBounded } from '../../core/bounded-work.ts'
 import { type Clock, repeat, type Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
@@ -28,7 +28,6 @@ export interface OwnRetentionOptions {
 
 const CHECK_INTERVAL_MS = 30_000
 const PARALLEL_MAX = 32
-const CHECKED_BYTES = 64 * 1024
 
 interface DuePartition {
   readonly topic: DestinationTopic

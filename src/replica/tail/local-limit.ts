@@ -39,6 +39,9 @@ const PARALLEL_DROPS = 16
 /** A refused append is repeated at least this often. */
 const FULL_MS = 15_000
 
+/** An empty log gives up no copy, so one broker is enough for it. Otherwise it would fill the node with history. */
+const copiesToSkip = ({ log }: TailedReplica): number | undefined => (log.sizeBytes === 0 ? 1 : undefined)
+
 export class LocalLimit {
   readonly #options: LocalLimitOptions
   readonly #poll: () => Promise<void>
@@ -74,21 +77,15 @@ export class LocalLimit {
     return isRecent && (isFull || this.#blockerOfAny() !== undefined) ? reason : undefined
   }
 
-  /**
-   * True if a follower outside the ISR may leave the records below the high watermark to the Kafka brokers. An empty
-   * log gives up no copy, so one broker is enough for it. Otherwise it would fill the node with history.
-   */
+  /** True if a follower outside the ISR may leave the records below the high watermark to the Kafka brokers. */
   maySkip(replica: TailedReplica): boolean {
-    return this.#mayDrop(replica, replica.log.sizeBytes === 0 ? 1 : undefined)
+    return this.#mayDrop(replica, copiesToSkip(replica))
   }
 
   /** Undefined unless the follower may skip. */
   skipEvidence(replica: TailedReplica, leaderHighWatermark: number): DropEvidence | undefined {
-    if (!this.maySkip(replica)) return undefined
-    return {
-      ...this.#dropEvidence(replica, replica.log.sizeBytes === 0 ? 1 : undefined),
-      highWatermark: leaderHighWatermark,
-    }
+    const evidence = this.#dropEvidence(replica, copiesToSkip(replica))
+    return this.maySkip(replica) ? { ...evidence, highWatermark: leaderHighWatermark } : undefined
   }
 
   /** Runs the append of a leader once there is room. Rejects with PartitionUnavailable if none is made in time. */

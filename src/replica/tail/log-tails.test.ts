@@ -6,7 +6,7 @@ import { offsets } from '../fakes/fetches.ts'
 import { ALL, assertLikeFullCopy, BROKERS, dated, LIMIT, Mirror, NODES } from '../fakes/tailed-mirror.ts'
 import type { FollowedPartition } from '../following/followed-partition.ts'
 import { MirrorWriter } from '../mirror-writer.ts'
-import { estimatedBytesAtRisk, retainedFrom } from './tail-retention.ts'
+import { estimatedBytesAtRisk, tailRetentionEvidence } from './tail-retention.ts'
 
 for (const seed of [1, 3, 5])
   test(`after kills, new disks and truncations, a tail reads like a full copy (seed ${seed})`, async () => {
@@ -152,7 +152,7 @@ test("a mirror's own retention, and the data at risk, include the dropped record
   await mirror.settle()
   const { leader } = mirror
   const from = (retentionMs: number, retentionBytes: number) =>
-    retainedFrom(leader, { retentionMs, retentionBytes }, 100).then(of => of?.endOffset ?? 0)
+    tailRetentionEvidence(leader, { retentionMs, retentionBytes }, 100).then(of => of?.endOffset ?? 0)
   deepStrictEqual(
     [await from(90, -1), await from(-1, 60_000), await from(0, -1), await from(500, 1e6)],
     [10, 40, 100, 0],
@@ -173,7 +173,7 @@ test('a search that a broker responds to without an offset deletes nothing, and 
   for (const findsNothing of [() => true, (time: bigint) => time >= 0n, (time: bigint) => time > 5n && time <= 150n]) {
     cluster.findsNothing = findsNothing
     const from = (retentionMs: number) =>
-      retainedFrom(leader, { retentionMs, retentionBytes: -1 }, 300).then(of => of?.endOffset ?? 0)
+      tailRetentionEvidence(leader, { retentionMs, retentionBytes: -1 }, 300).then(of => of?.endOffset ?? 0)
     deepStrictEqual([await from(604_800_000), await from(290), await from(150), await from(0)], [0, 10, 150, 300])
     const offsetAt = async (time: bigint) => (await leader.whole.offsetForTimestamp(time))?.offset
     deepStrictEqual(await Promise.all([0n, 10n, 150n, 299n, 300n].map(offsetAt)), [0, 10, 150, 299, undefined])

@@ -11,7 +11,7 @@ type Replica = TailedReplica & { readonly whole: LogReads; readonly tails: LogTa
 const SAMPLE_BYTES = 256 * 1024
 
 /** What a mirror's own retention deletes. Without `nowMs`, only the size counts. */
-export async function retainedFrom(
+export async function tailRetentionEvidence(
   replica: Replica,
   { retentionMs, retentionBytes }: RetentionLimits,
   nowMs: number | undefined,
@@ -59,10 +59,8 @@ export async function estimatedBytesAtRisk(replica: Replica, limits: RetentionLi
   return Math.max(inRolled, bytes - (bytes % settings.segmentBytes))
 }
 
-const timestampOf = (timeMs: number): bigint => BigInt(Math.max(0, Math.floor(timeMs)))
-
 /** Records without timestamps never count as old. */
 async function firstOffsetFrom({ whole, log, highWatermark }: Replica, timeMs: number): Promise<number> {
-  const found = await whole.offsetForTimestamp(timestampOf(timeMs))
+  const found = await whole.offsetForTimestamp(BigInt(Math.max(0, Math.floor(timeMs))))
   return found?.offset ?? ((await whole.offsetForTimestamp(0n)) ? highWatermark : log.logStartOffset)
 }

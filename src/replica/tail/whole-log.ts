@@ -6,8 +6,8 @@ import { LogError } from '../../log/log-error.ts'
 import type { ReadRequest, ReadResult } from '../../log/log-reader.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { TimestampedOffset } from '../../log/time-search.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import { batchReader, lastBatchIn } from '../log-batches.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { type BrokerReads, READ_BYTES_MAX } from './broker-reads.ts'
 import type { TailedReplica } from './tailed-replica.ts'
@@ -45,14 +45,8 @@ export class WholeLog implements LogReads {
 
   async lastBatch(): Promise<BatchPlace | undefined> {
     const { log } = this.#replica
-    let last = await log.lastBatch()
-    // The dropped records may end in an offset gap, so the search steps back further each time.
-    for (let end = log.tail.startOffset, span = 1; !last && end > log.logStartOffset; span *= 4) {
-      const from = Math.max(log.logStartOffset, end - span)
-      last = await this.#lastBatchIn(from, end)
-      end = from
-    }
-    return last
+    const dropped = () => lastBatchIn(this, { startOffset: log.logStartOffset, endOffset: log.tail.startOffset })
+    return (await log.lastBatch()) ?? (await dropped())
   }
 
   /** Undefined only if every record is older. */
@@ -85,27 +79,12 @@ export class WholeLog implements LogReads {
     return expiredBelow(this.#below(this.#replica.highWatermark), cutoff)
   }
 
-  async #lastBatchIn(from: number, end: number): Promise<BatchPlace | undefined> {
-    let last: BatchPlace | undefined
-    for (let offset = from; offset < end; ) {
-      const found = await this.read({ offset, maxOffset: end, maxBytes: READ_BYTES_MAX, minOneBatch: true })
-      if (found.kind !== 'batches' || found.records.length === 0) break
-      last = [...batchesIn(found.records)].at(-1)
-      offset = found.nextOffset
-    }
-    return last
-  }
-
   #below(endOffset: number): SearchedLog {
-    const { log, name } = this.#replica
+    const { log } = this.#replica
     return {
       list: timestamp => this.#brokers.find(this.#replica, timestamp),
       range: async () => ({ startOffset: log.logStartOffset, endOffset }),
-      read: async offset => {
-        const read = await this.read({ offset, maxOffset: Infinity, maxBytes: READ_BYTES_MAX, minOneBatch: true })
-        if (read.kind === 'batches') return read.records
-        throw new PartitionUnavailable(ErrorCode.OFFSET_NOT_AVAILABLE, `${name} no longer has offset ${offset}`)
-      },
+      read: batchReader(this, READ_BYTES_MAX),
     }
   }
 }

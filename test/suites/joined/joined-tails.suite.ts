@@ -29,6 +29,8 @@ const opened = new Opened()
 let fixture: JoinedFixture
 let nodes: readonly [LockstepNode, LockstepNode]
 let link: MirrorLink
+/** Its mirrors have their own retention. */
+let own: MirrorLink
 let seed = 0
 
 before(async () => {
@@ -144,7 +146,7 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   const { there, here, source, replica } = fixture
   const small = { 'segment.bytes': '1048576' }
   const configs = { 'replica.fetch.max.bytes': '32768', 'topic.config.sync.include': 'max.message.bytes' }
-  const own = await MirrorLink.create(nodes[0], 'own', {
+  own = await MirrorLink.create(nodes[0], 'own', {
     bootstrap: source.bootstrap,
     clusterId: source.clusterId,
     configs,
@@ -179,6 +181,27 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   deepStrictEqual(await stateOf(here, 'by-time'), await stateOf(there, 'by-time'))
   strictEqual((await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])).outcome, 'EQUAL')
   for (const topic of topics) await here.deleteTopic(topic)
+})
+
+// Followers pass an offset gap only with a batch. In release 0.4.0, a promote or failover waited for them for good.
+test('a mirror that retention has overtaken is promoted, although no record follows the gap', { skip }, async () => {
+  const { there, here } = fixture
+  await there.createTopic('overtaken')
+  await write('overtaken', 1)
+  await own.mirror('overtaken')
+  await waitUntilInSync(sides(), 'overtaken')
+  await own.must('pause', ['overtaken'])
+  const kept = await readByKcat(there, 'overtaken')
+  await write('overtaken', 1)
+  await there.deleteRecords('overtaken', { 0: 404 })
+  await own.must('resume', ['overtaken'])
+  await eventually(async () => strictEqual((await here.describe('overtaken')).partitions[0]?.highWatermark, 404))
+  await own.must('promote', ['overtaken'])
+  await own.waitForStatus('overtaken', 'STOPPED')
+  strictEqual(await readByKcat(here, 'overtaken'), kept)
+  await here.produce('overtaken', { records: [{ value: 'new' }] })
+  const [[offset = -1] = []] = (await here.consume('overtaken', { from: 404 }))[0]?.records ?? []
+  ok(Number(offset) >= 404)
 })
 
 test('an empty broker rebuilds a compacted mirror through the tail [small-disk: joined]', { skip }, async () => {

@@ -180,8 +180,8 @@ export class Mirror {
     throw new MirrorLogConflict(result.reason)
   }
 
-  /** An offset inside the batch must remove all of it. */
-  async #truncate(log: LocalMirrorLog, { baseOffset, lastOffset }: Batch): Promise<void> {
+  /** An offset inside the batch must remove all of it, and the offset gap before it. */
+  async #truncate(log: LocalMirrorLog, { baseOffset, lastOffset, previous }: Batch): Promise<void> {
     const site = this.#site
     const { logStartOffset } = log.state()
     const isWhole =
@@ -189,14 +189,15 @@ export class Mirror {
     const offset = isWhole ? baseOffset : baseOffset + site.below(lastOffset - baseOffset + 1)
     const isDropped = offset < (site.leadingNode(this.index)?.log.tail.startOffset ?? 0)
     site.note(`partition ${this.index} is truncated to ${offset}`)
-    const { logEndOffset } = await log.truncate(offset, {
+    const truncated = await log.truncate(offset, {
       reason: 'source_divergence',
       sharedEnd: offset,
       policy: 'truncate',
     })
+    const expected = Math.min(baseOffset, Math.max((previous?.lastOffset ?? -1) + 1, truncated.logStartOffset))
     site.demand(
-      logEndOffset === baseOffset,
-      () => `a truncation to ${offset} ends at ${logEndOffset}, not ${baseOffset}`,
+      truncated.logEndOffset === expected,
+      () => `a truncation to ${offset} ends at ${truncated.logEndOffset}, not ${expected}`,
     )
     site.count(isDropped ? 'truncations below the tail' : 'truncations in the tail')
   }
