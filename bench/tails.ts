@@ -96,7 +96,6 @@ async function measure(source: KafkaCluster, backlog: Backlog, limit: number | u
     const join = (nodeId: number) => startJoinedNode(cluster, { nodeId, properties, deadlineMs: LONG.timeoutMs })
     const nodes = await own.all([join(1001), join(1002)] as const)
     const brokers = await own.all(cluster.brokers.map(({ address }) => ClusterClient.connect(address)))
-    await eventually(() => nodes[0].rest.call('GET', '/links'))
     const topic = await mirrorTopic(nodes[0], source, { topic: backlog.topic, run: 0 })
     const site = { cluster, nodes, brokers, backlog, topic }
     const [peakBytes, rate] = await largestLogs(site, () => rateOf(site, { before: 0, copies: 2 }))

@@ -3,7 +3,6 @@
  * it.
  */
 
-import { eventually } from '../../test/support/eventually.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
 import { startJoinedNode } from '../../test/support/kafka/joined-node.ts'
 import type { LockstepNode } from '../../test/support/lockstep-process.ts'
@@ -40,7 +39,6 @@ export async function startJoinedBench(
     KafkaCluster.start({ version, brokers: BROKERS, properties }),
   ])
   const node = await opened.add(startJoinedNode(cluster, { env }))
-  await eventually(() => node.rest.call('GET', '/links'))
   const sourceClient = await opened.add(ClusterClient.connect(source.bootstrap))
   const brokers = new Map<number, ClusterClient>()
   for (const { id, address } of cluster.brokers) brokers.set(id, await opened.add(ClusterClient.connect(address)))

@@ -105,6 +105,8 @@ export class LockstepNode {
   /** Starts the process (again) and waits until /readyz says that it is ready. */
   async start(): Promise<void> {
     const source = join(this.root, 'src/bin/lockstep.ts')
+    // Only the checkout of an earlier release has sources elsewhere.
+    this.rest.retriesTakeover = this.root !== repositoryRoot && existsSync(source)
     const entry = existsSync(source) ? source : join(this.root, 'dist/bin/lockstep.js')
     const command = this.#host.wrap(process.execPath, [entry, 'server', '--config', this.#configFile])
     const child = await startProcess(...command, {

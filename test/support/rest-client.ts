@@ -26,6 +26,8 @@ export class RestError extends Error {
 export class RestClient {
   /** `http://host:port` */
   readonly origin: string
+  /** Releases before 0.5.0 refuse link requests for a moment after any reassignment of the state topic. */
+  retriesTakeover = false
   readonly #clusterPath: string
   readonly #headers: Record<string, string>
 
@@ -49,12 +51,9 @@ export class RestClient {
     return { status: response.status, body: text === '' ? undefined : isJson ? JSON.parse(text) : text }
   }
 
-  /**
-   * One request below `/kafka/v3/clusters/{cluster_id}`; a status of 400 or more throws RestError. Any reassignment of
-   * the state topic makes the coordinator refuse requests for a moment, so this retries that refusal, as the CLI does.
-   */
+  /** One request below `/kafka/v3/clusters/{cluster_id}`; a status of 400 or more throws RestError. */
   async call(method: string, path: string, body?: object): Promise<unknown> {
-    const deadlineMs = performance.now() + TAKEOVER_MS
+    const deadlineMs = performance.now() + (this.retriesTakeover ? TAKEOVER_MS : 0)
     for (;;) {
       const response = await this.request(method, `${this.#clusterPath}${path}`, body)
       if (response.status < 400) return response.body

@@ -81,7 +81,7 @@ before(
     const started = Promise.all(['node 1', 'node 2', 'node 3'].map(startNode))
     ;[nodes, load] = await Promise.all([started, ClientLoad.prepare(there, seededRandom(seed))])
     const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId }
-    await eventually(() => MirrorLink.create(firstNode(), LINK, remote), WAIT)
+    await MirrorLink.create(firstNode(), LINK, remote)
     await Promise.all(TOPICS.map(topic => eventually(() => link().mirror(topic), WAIT)))
     foreignWriter = new ForeignWriter(fixture, link)
   }),

@@ -111,7 +111,7 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     )
     const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId }
     const fast = { 'metadata.max.age.ms': '1000' }
-    link = await eventually(() => MirrorLink.create(node, 'west', { ...remote, configs: fast }), WAIT)
+    link = await MirrorLink.create(node, 'west', { ...remote, configs: fast })
     const configs = { 'topic.config.sync.include': 'segment.ms' }
     independent = await MirrorLink.create(node, 'archive', { ...remote, configs })
   })

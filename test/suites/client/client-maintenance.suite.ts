@@ -67,7 +67,7 @@ async function start(): Promise<void> {
     Promise.all([startNode(), startNode()]),
     ClientLoad.prepare(there, seededRandom(1)),
   ])
-  link = await eventually(() => MirrorLink.create(nodes[0], 'west', { bootstrap: source.bootstrap }), WAIT)
+  link = await MirrorLink.create(nodes[0], 'west', { bootstrap: source.bootstrap })
   await Promise.all(TOPICS.map(topic => link.mirror(topic)))
   load.start()
   statusWatch = new StatusWatch({ there, brokers: cluster.brokers, nodes, link: link.name }, TOPICS)

@@ -78,7 +78,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       })
       ;[nodes] = await Promise.all([Promise.all([startNode(), startNode()]), Promise.all(filled)])
       const { bootstrap, clusterId } = source
-      await eventually(() => MirrorLink.create(nodes[0], LINK, { bootstrap, clusterId, configs: LINK_CONFIGS }), WAIT)
+      await MirrorLink.create(nodes[0], LINK, { bootstrap, clusterId, configs: LINK_CONFIGS })
     }),
   )
 

@@ -116,7 +116,7 @@ before(async () => {
     'consumer.offset.sync.enable': 'true',
     'consumer.offset.group.filters': '{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}',
   }).map(([name, value]) => ({ name, value }))
-  await eventually(() => first.rest.call('POST', '/links?link_name=west', { configs }))
+  await first.rest.call('POST', '/links?link_name=west', { configs })
 })
 after(() => opened.close())
 

@@ -139,7 +139,7 @@ async function move(sinkUid: string, startDestination: (site: Opened) => Promise
   const { side, node } = await startDestination(site)
   newestNode = node
   debezium.startChanges()
-  await eventually(() => MirrorLink.create(node, 'move', { bootstrap: source.bootstrap, configs: LINK_CONFIGS }), WAIT)
+  await MirrorLink.create(node, 'move', { bootstrap: source.bootstrap, configs: LINK_CONFIGS })
 
   // The savepoint holds transactions with records, and the job leaves a backlog.
   await produceEvents(source)

@@ -38,7 +38,7 @@ before(async () => {
   const properties = { ...AUTHORIZATION, 'rest.allow.anonymous': 'true' }
   first = await fixture.join({ nodeId: 1001, properties })
   second = await fixture.join({ nodeId: 1002, properties })
-  link = await eventually(() => fixture.link(first))
+  link = await fixture.link(first)
   await isInSync('__lockstep_state', 4)
 })
 after(() => fixture?.close())

@@ -51,7 +51,7 @@ before(async () => {
   producers = new CollidingProducers(fixture.here)
   await producers.open()
   node = await fixture.join({ nodeId: NODE_ID })
-  link = await eventually(() => fixture.link(node))
+  link = await fixture.link(node)
 })
 after(() => fixture?.close())
 

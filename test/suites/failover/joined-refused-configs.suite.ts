@@ -25,7 +25,7 @@ test('a failover in joined mode and the kill switch keep the cap of max.message.
   const fixture = await opened.add(startJoinedFixture({ version, brokers: 1, plugins, properties }))
   const { here, there } = fixture
   const node = await fixture.join()
-  const link = await eventually(() => fixture.link(node, { 'topic.config.sync.ms': '1000' }), WAIT)
+  const link = await fixture.link(node, { 'topic.config.sync.ms': '1000' })
   const sizeOf = async (topic: string) => Number((await here.describe(topic)).configs['max.message.bytes'])
   equal(await sizeOf('__lockstep_state'), CAP)
 

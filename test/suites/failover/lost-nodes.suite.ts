@@ -121,7 +121,7 @@ before(async () => {
   node = await joinNode(1001)
   for (const [name, topics] of Object.entries(MIRRORS)) {
     const remote = name === 'secured' ? { bootstrap: `127.0.0.1:${port}`, configs: passwordLinkConfigs } : origin
-    const link = await eventually(() => MirrorLink.create(node, name, remote))
+    const link = await MirrorLink.create(node, name, remote)
     for (const topic of topics) await link.mirror(topic)
   }
   for (const topic of Object.values(MIRRORS).flat())

@@ -69,7 +69,7 @@ before(async () => {
   nodes = chaosNodes.map(({ process }) => process)
   const [first] = nodes
   ok(first)
-  link = await eventually(() => fixture.link(first, quick))
+  link = await fixture.link(first, quick)
 })
 after(async () => {
   await readers?.close()

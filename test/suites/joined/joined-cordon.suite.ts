@@ -26,7 +26,7 @@ before(async () => {
   fixture = await startJoinedFixture({ version: '4.3.2', properties })
   mirrors = new JoinedMirrors(fixture)
   first = await fixture.join({ nodeId: FIRST })
-  link = await eventually(() => fixture.link(first, { 'metadata.max.age.ms': '1000' }))
+  link = await fixture.link(first, { 'metadata.max.age.ms': '1000' })
 })
 after(() => fixture?.close())
 

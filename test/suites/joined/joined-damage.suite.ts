@@ -39,7 +39,7 @@ before(async () => {
   const cluster = { 'default.replication.factor': '2', 'broker.session.timeout.ms': '5000' }
   fixture = await opened.add(startJoinedFixture({ properties: { ...cluster, ...quick, ...frequentCheckpoints } }))
   node = await opened.add(ChaosNode.join(fixture, 1001, { ...quick, 'log.roll.ms': String(SEGMENT_MS) }))
-  link = await eventually(() => fixture.link(node.process))
+  link = await fixture.link(node.process)
   committed = new CommittedBytes(fixture.cluster.brokers, [TOPIC, STATE])
   await fixture.there.createTopic(TOPIC, {
     partitions: partitions.length,

@@ -130,7 +130,7 @@ test("--check names the differences between the node's file and the brokers'", {
 test('the dry runs of a promote and of the kill switch show the bytes at risk', { skip }, async () => {
   await other.createTopic('expiring', { configs: { 'retention.ms': String(DAY_MS) } })
   await other.produce('expiring', { generate: oldRecords })
-  const link = await eventually(() => MirrorLink.create(node, 'from-standalone', standalone))
+  const link = await MirrorLink.create(node, 'from-standalone', standalone)
   await link.mirror('expiring')
   await eventually(async () => strictEqual((await host.describe('expiring')).partitions[0]?.highWatermark, 100))
   const path = '/links/from-standalone/mirrors:promote?validate_only=true'

@@ -50,7 +50,7 @@ before(async () => {
   await there.createTopic('orders')
   for (let producer = 0; producer < PRODUCERS; producer++) await there.produce('orders', { partition: 0, records })
   node = await fixture.join({ nodeId: NODE_ID, properties: authorizer })
-  link = await eventually(() => fixture.link(node, { 'metadata.max.age.ms': '1000' }))
+  link = await fixture.link(node, { 'metadata.max.age.ms': '1000' })
   await link.mirror('orders')
   await eventually(() => mirrors.areLedBy('orders', NODE_ID))
 })

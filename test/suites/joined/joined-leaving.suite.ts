@@ -34,7 +34,7 @@ before(async () => {
   mirrors = new JoinedMirrors(fixture)
   first = await fixture.join({ nodeId: FIRST })
   await fixture.there.createTopic('orders', { partitions: PARTITIONS })
-  link = await eventually(() => fixture.link(first, { 'metadata.max.age.ms': '1000' }))
+  link = await fixture.link(first, { 'metadata.max.age.ms': '1000' })
   await link.mirror('orders')
   await eventually(() => mirrors.areLedBy('orders', FIRST))
 })

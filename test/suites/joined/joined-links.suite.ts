@@ -74,7 +74,7 @@ test('a mirror of a real source is on every Java replica, led by the Lockstep no
   await there.createTopic('orders', { partitions: 2 })
   for (const partition of [0, 1]) await there.produce('orders', { partition, generate: { count: 500 } })
   await there.produce('orders', { generate: { count: 20 }, transaction: { id: 'a', end: 'abort' } })
-  link = await eventually(() => fixture.link(first, { 'metadata.max.age.ms': '1000' }))
+  link = await fixture.link(first, { 'metadata.max.age.ms': '1000' })
   await link.mirror('orders')
   await assertOnEveryReplica('orders', 2)
   await assertEqualReads({ source: there, mirror: here }, 'orders')
@@ -161,7 +161,7 @@ test('any node takes requests, each mirrors what it leads, and the other goes on
   await there.createTopic('payments', { partitions: 4 })
   for (const partition of [0, 1, 2, 3]) await there.produce('payments', { partition, generate: { count: 200 } })
   const through = MirrorLink.of(second, link.name)
-  await eventually(() => through.mirror('payments'))
+  await through.mirror('payments')
   await assertOnEveryReplica('payments', 4)
   const [state] = (await here.describe('__lockstep_state')).partitions
   strictEqual(state?.leader, 1001)

@@ -49,7 +49,7 @@ before(async () => {
     'consumer.offset.sync.ms': '1000',
     'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
   }
-  const link = await eventually(() => fixture.link(first, configs))
+  const link = await fixture.link(first, configs)
   links = [link, MirrorLink.of(second, link.name)]
 })
 after(async () => {

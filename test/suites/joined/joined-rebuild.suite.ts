@@ -36,7 +36,7 @@ test('a rebuild that changes its source during a restart of the node revives no 
   const properties = { 'lockstep.log.local.max.bytes': '262144' }
   const nodes = await Promise.all([1001, 1002].map(nodeId => fixture.join({ nodeId, properties })))
   const [node = fail()] = nodes
-  const link = await eventually(() => fixture.link(node, { 'topic.config.sync.include': 'retention.ms' }))
+  const link = await fixture.link(node, { 'topic.config.sync.include': 'retention.ms' })
   const placed = async () => (await partitionsAt(node.bootstrap, 'state'))[0] ?? fail()
   const configure = (id: number, set: object) => here.call('alter-configs', { type: 'broker', name: String(id), set })
   const holds = async (id: number): Promise<boolean[]> => {

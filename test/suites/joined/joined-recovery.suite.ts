@@ -33,7 +33,7 @@ before(async () => {
   })
   mirrors = new JoinedMirrors(fixture)
   first = await fixture.join({ nodeId: FIRST })
-  link = await eventually(() => fixture.link(first, configs))
+  link = await fixture.link(first, configs)
 })
 after(() => fixture?.close())
 

@@ -41,7 +41,7 @@ before(async () => {
   fixture = await startJoinedFixture({ controllers: 3, quorum: 'dynamic', properties })
   node = await fixture.join({ nodeId: NODE_ID })
   await fixture.there.createTopic(TOPIC, { partitions: PARTITIONS })
-  link = await eventually(() => fixture.link(node, { 'metadata.max.age.ms': '1000' }))
+  link = await fixture.link(node, { 'metadata.max.age.ms': '1000' })
   await link.mirror(TOPIC)
   const seed = chosenSeed()
   load = new Load(fixture.there, { topics: [TOPIC], partitions: PARTITIONS, random: seededRandom(seed) })

@@ -43,9 +43,10 @@ before(async () => {
     'log.retention.check.interval.ms': '500',
   }
   nodes = await Promise.all([fixture.join({ nodeId: 1001, properties }), fixture.join({ nodeId: 1002, properties })])
-  link = await eventually(() =>
-    fixture.link(nodes[0], { 'replica.fetch.max.bytes': '32768', 'topic.config.sync.include': 'retention.ms' }),
-  )
+  link = await fixture.link(nodes[0], {
+    'replica.fetch.max.bytes': '32768',
+    'topic.config.sync.include': 'retention.ms',
+  })
 })
 after(() => opened.close())
 

@@ -33,7 +33,7 @@ before(async () => {
   mirrors = new JoinedMirrors(fixture)
   node = await fixture.join({ nodeId: NODE_ID })
   await fixture.there.createTopic(TOPIC, { partitions: 2 })
-  link = await eventually(() => fixture.link(node))
+  link = await fixture.link(node)
   await link.mirror(TOPIC)
 })
 after(() => fixture?.close())

@@ -72,9 +72,7 @@ before(async () => {
   joined = await opened.add(startJoinedNode(host, { properties }))
   const there = new TopicSide(driver, { bootstrap: source.bootstrap, dataDirectory: '' })
   const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs }
-  const links = await Promise.all(
-    [standalone, joined].map(node => eventually(() => MirrorLink.create(node, 'west', remote))),
-  )
+  const links = await Promise.all([standalone, joined].map(node => MirrorLink.create(node, 'west', remote)))
   for (const topic of Object.keys(deniedBlocks)) {
     await there.createTopic(topic)
     await there.produce(topic, { generate: { count: 10 } })

@@ -118,8 +118,7 @@ before(async () => {
   const joined = await opened.add(startJoinedNode(host, { properties }))
   driver = started
   const sideOf = ({ bootstrap }: { bootstrap: string }) => new TopicSide(driver, { bootstrap, dataDirectory: '' })
-  const linkOf = (node: LockstepNode) =>
-    eventually(() => MirrorLink.create(node, 'west', { bootstrap: cluster.bootstrap, configs }), soon)
+  const linkOf = (node: LockstepNode) => MirrorLink.create(node, 'west', { bootstrap: cluster.bootstrap, configs })
   source = sideOf(cluster)
   destinations = [
     { node: standalone, side: sideOf(standalone), link: await linkOf(standalone), action: 'promote' },

@@ -89,7 +89,6 @@ export async function startDestination(
   }
   const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1', properties: { ...properties, ...session } }))
   const node = await opened.add(startJoinedNode(cluster, { root, properties }))
-  await eventually(() => node.rest.call('GET', '/links'))
   return { node, bootstrap: cluster.bootstrap }
 }
 

@@ -38,7 +38,7 @@ async function start(opened: Opened): Promise<Site> {
   const [first, second] = await opened.all<[LockstepNode, LockstepNode]>([startNode(1001), startNode(1002)])
   const nodes = { 1001: first, 1002: second }
   const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs: LINK_CONFIGS }
-  await eventually(() => MirrorLink.create(first, LINK, remote), { intervalMs: 500 })
+  await MirrorLink.create(first, LINK, remote)
 
   const listed = async (id: NodeId): Promise<ListedNode> => {
     const { data } = (await first.rest.call('GET', '/nodes')) as { data: ListedNode[] }

@@ -30,8 +30,6 @@ import { assertTruthfulStatus } from './truthful-status.ts'
 /** Longer than a broker session, the lag time and a request timeout, so that a dry run can know the condition. */
 const DETECTION_MS = 20_000
 const REPEAT_MS = 5000
-/** The group of the nodes rebalances after it has lost a member or its coordinator. The node says to try again. */
-const REBALANCING = /not ready for link requests: group __lockstep_nodes is rebalancing/
 /** A command that has not exited by then hangs. */
 const HANG_MS = (DEADLINE_SECONDS + 45) * 1000
 
@@ -212,9 +210,7 @@ class Round {
     const text = operation.command(run.cell)
     const isInterrupted = (output: string): boolean =>
       !operation.refusal?.test(output) &&
-      this.#conditions.some(
-        ({ interrupts, blocker }) => interrupts && (blocker.test(output) || REBALANCING.test(output)),
-      )
+      this.#conditions.some(({ interrupts, blocker }) => interrupts && blocker.test(output))
     let result = await this.#command(run, text)
     const untilMs = performance.now() + DETECTION_MS
     for (;;) {

@@ -106,7 +106,7 @@ export async function startSite(opened: Opened, mode: Mode, folder: string): Pro
       : fixture.startNode(OF_CLIENT_NODES, env)
   const nodes = [await startNode(1001), await startNode(1002)] as const
   const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs: LINK_CONFIGS }
-  const link = await eventually(() => MirrorLink.create(nodes[0], 'west', remote), { intervalMs: 1000 })
+  const link = await MirrorLink.create(nodes[0], 'west', remote)
   return { mode, source, cluster, here, there, nodes, link, folder }
 }
 

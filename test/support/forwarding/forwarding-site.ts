@@ -8,7 +8,6 @@
 import { javaProperties } from '../clients/client-security.ts'
 import { PERMISSIONS } from '../degraded/joined-site.ts'
 import { LINK_CONFIGS } from '../degraded/site.ts'
-import { eventually } from '../eventually.ts'
 import { installedPackage } from '../installed-package.ts'
 import { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
@@ -82,7 +81,7 @@ export async function startForwardingSite(opened: Opened, topics: readonly strin
   const addLink: ForwardingSite['addLink'] = (name, more) => {
     const configs = { ...LINK_CONFIGS, ...javaProperties(authOf('peer')), ...more }
     const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs }
-    return eventually(() => MirrorLink.create(nodes[0], name, remote), { intervalMs: 500 })
+    return MirrorLink.create(nodes[0], name, remote)
   }
   const link = await addLink('old', aclSyncOf('User:app'))
   for (const topic of topics) await link.mirror(topic)

@@ -158,7 +158,6 @@ async function mirror(
   { forwards }: { forwards: boolean },
 ): Promise<MirrorLink> {
   const configs = forwards ? { 'mirror.produce.forwarding.enable': 'true' } : {}
-  await eventually(() => node.rest.call('GET', '/links'))
   const link = await MirrorLink.create(node, forwards ? 'forwarding' : 'plain', { bootstrap, configs })
   await Promise.all(topics.map(topic => link.mirror(topic)))
   for (const topic of topics)

@@ -1,5 +1,4 @@
 /** A standalone destination, a joined one and one in client mode, for suites that run each case in several modes. */
-import { eventually } from '../eventually.ts'
 import type { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
 import { startJoinedNode } from '../kafka/joined-node.ts'
@@ -31,7 +30,6 @@ export async function startBothModes(
     KafkaCluster.start({ version: '4.3.1', properties: brokerProperties }),
   ])
   const joined = await opened.add(startJoinedNode(cluster))
-  await eventually(() => joined.rest.call('GET', '/links'))
   return [
     { mode: 'standalone', node: standalone, side: new TopicSide(driver, standalone) },
     { mode: 'joined', node: joined, side: kafkaSide(driver, cluster) },
@@ -49,7 +47,6 @@ export async function startClientMode(opened: Opened, driver: JavaDriver): Promi
     'lockstep.secret.key.file': await writeSecretKey(opened),
   }
   const node = await opened.add(LockstepNode.start({ clusterId: cluster.clusterId, properties }))
-  await eventually(() => node.rest.call('GET', '/links'))
   return { mode: 'client', node, side: kafkaSide(driver, cluster) }
 }
 

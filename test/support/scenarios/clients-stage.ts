@@ -52,7 +52,7 @@ async function start(opened: Opened): Promise<Omit<ClientsStage, 'close'>> {
   ])
   const node = await opened.add(startJoinedNode(cluster))
   await fill(java, source.bootstrap)
-  const link = await eventually(() => MirrorLink.create(node, 'from-source', source))
+  const link = await MirrorLink.create(node, 'from-source', source)
   await link.mirror(TOPIC)
   await eventually(async () => {
     const { mirror_status, mirror_lags } = await link.describe(TOPIC)

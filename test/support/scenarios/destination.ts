@@ -83,8 +83,6 @@ export async function startDestination(
       throw new Error(`the node was not given its rights; broker 1 says:\n${broker.output}`, { cause: error })
     })
     const node = await opened.add(startJoinedNode(joined, { properties: { ...secured?.node, ...properties } }))
-    // Ready to serve, it first makes the topic of the link state, or waits for it.
-    await eventually(() => node.rest.call('GET', '/links'))
     return { node, joined, auth: secured?.auth, close: () => opened.close() }
   } catch (error) {
     await opened.close()

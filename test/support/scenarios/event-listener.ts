@@ -1,9 +1,8 @@
 // A client of a node's server-sent events: reads until it has what it waits for; used by the suite of verify, history
 // and events.
+import { strictEqual } from 'node:assert/strict'
 import { request } from 'node:http'
 import type { LockstepNode } from '../lockstep-process.ts'
-
-const RETRY_MS = 100
 
 /** One event as it came. */
 export interface HeardEvent {
@@ -17,7 +16,6 @@ export class EventListener {
   readonly #url: string
   readonly #headers: Readonly<Record<string, string>>
   #call: ReturnType<typeof request> | undefined
-  #retry: NodeJS.Timeout | undefined
   #text = ''
 
   /** With `lastEventId` it goes on behind that event. */
@@ -33,18 +31,12 @@ export class EventListener {
   }
 
   close(): void {
-    clearTimeout(this.#retry)
     this.#call?.destroy()
   }
 
-  /** A node that has just started answers 503 until it has taken over the state of links. */
   #connect(): void {
     this.#call = request(this.#url, { headers: this.#headers, agent: false }, response => {
-      if (response.statusCode !== 200) {
-        response.resume()
-        this.#retry = setTimeout(() => this.#connect(), RETRY_MS)
-        return
-      }
+      strictEqual(response.statusCode, 200)
       response.setEncoding('utf8')
       response.on('data', (chunk: string) => this.#take(chunk))
       response.on('error', () => {})

@@ -60,7 +60,7 @@ export class ManyMirrors {
         KafkaCluster.start({ version: '4.3.1', brokers: 2, properties: { ...properties, ...own } }),
       ])
       const node = await opened.add(startJoinedNode(cluster, { nodeId: NODE_ID, env }))
-      await eventually(() => MirrorLink.create(node, LINK, source))
+      await MirrorLink.create(node, LINK, source)
       return new ManyMirrors({ source, cluster, node, opened, plan: { prefix: PREFIX, ...size } })
     } catch (error) {
       await opened.close()
