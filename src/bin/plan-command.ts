@@ -14,7 +14,7 @@ import { linkNameProblem } from '../link/config/topic-rules.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
 import { dependenciesOf, referencedSecurity } from '../plan/client-references.ts'
-import { earlierFiles, PlanDirectoryError } from '../plan/files/earlier-files.ts'
+import { earlierFiles, earlierNodeId, PlanDirectoryError } from '../plan/files/earlier-files.ts'
 import { writePlan } from '../plan/files/plan-directory.ts'
 import { makePlan } from '../plan/make-plan.ts'
 import { type ClusterAccess, modes, type NodeAddress, type PlanRequest, purposes } from '../plan/plan-request.ts'
@@ -45,7 +45,8 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
   const settings = settingsOf(options)
   if (UNSAFE_PATH.test(resolve(directory)))
     throw new UsageError('the path of --directory must not contain : , { } " or \\')
-  const earlier = [...(await earlierFiles(directory).catch(asUsageError)).ofPlan.keys()]
+  const found = await earlierFiles(directory).catch(asUsageError)
+  const earlier = [...found.ofPlan.keys()]
   if (earlier.length > 0 && !options.force)
     throw new UsageError(
       `${directory} has files of an earlier plan: ${earlier.join(', ')}. Add --force to replace them, or choose another --directory`,
@@ -54,7 +55,7 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
   const made = await withAccess('source', options.sourceBootstrapServer, options.sourceCommandConfig, source => {
     const planned = (destination?: ClusterAccess) => {
       requireOwnSecrets(source, destination)
-      return makePlan({ ...settings, source, destination, progress })
+      return makePlan({ ...settings, source, destination, progress, earlierNodeId: earlierNodeId(found) })
     }
     return destinationAddress === undefined
       ? planned()

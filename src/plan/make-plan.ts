@@ -12,7 +12,7 @@ import { type ClusterScan, hasTopicWildcard, scanCluster } from './scan/cluster-
 import { deniesAnyTopic, destinationGrants, sourceGrants } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
 import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
-import { freeIdBlock, usedIds } from './scan/used-ids.ts'
+import { freeIdBlock, joinedIdBlock, usedIds } from './scan/used-ids.ts'
 
 const REST_PORT = 8090
 
@@ -53,7 +53,7 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     choice,
     estimates: estimate(whole, basis),
     nodes: request.nodes.length > 0 ? request.nodes : [{ host: ownHost(choice, destination), restPort: REST_PORT }],
-    idBlock: freeIdBlock(destination && choice.mode === 'joined' ? await usedIds(destination) : []),
+    idBlock: await idBlockAt(choice.mode === 'joined' ? destination : undefined, request),
     grants: { source: ofSource, destination: ofDestination },
     syncsAcls: hasAuthorizer(source) && hasAuthorizer(destination),
     blocksWrites,
@@ -61,6 +61,11 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     replicationFactor: replicationFactorOf(source, destination),
   }
   return { ...facts, findings: planFindings(facts) }
+}
+
+async function idBlockAt(joined: ClusterScan | undefined, { earlierNodeId }: PlanRequest): Promise<number> {
+  if (!joined) return freeIdBlock([])
+  return joinedIdBlock(joined, earlierNodeId) ?? freeIdBlock(await usedIds(joined))
 }
 
 /**

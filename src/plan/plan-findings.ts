@@ -122,7 +122,7 @@ function ofDestination(plan: Facts): Finding[] {
       existing.has('__lockstep_state') || existing.has('__lockstep_client_state'),
       'WARNING',
       'nodes',
-      'The destination has had Lockstep nodes. Apply links.yaml to them, or replace secret.key with their key. Keep their node ids: this plan chooses new ones.',
+      'The destination has had Lockstep nodes. Apply links.yaml to them, or replace secret.key with their key. Keep their node ids. A plan knows them only if it replaces the plan that they came from.',
     ),
     ...when(
       request.purpose === 'disaster-recovery' && nodes.length < estimates.nodes,

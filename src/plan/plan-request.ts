@@ -33,6 +33,8 @@ export interface PlanRequest {
   readonly selection: ReadonlyMap<string, string>
   /** Empty for one node on this machine. */
   readonly nodes: readonly NodeAddress[]
+  /** The id of a node in the plan that this one replaces. */
+  readonly earlierNodeId?: number | undefined
   /** The source's `allow.everyone.if.no.acl.found`, if the operator has stated it. */
   readonly sourceAllowsEveryone: boolean | undefined
   /** The assumed rate of the line. */

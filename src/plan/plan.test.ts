@@ -1,15 +1,17 @@
 /** The decisions of a plan that need no cluster. The suite `distribution/plan` runs the rest on Kafka. */
+
 import { deepStrictEqual, match, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { applicationsOf } from './applications.ts'
 import { chooseMode } from './choose-mode.ts'
 import { dependenciesOf, referencedSecurity } from './client-references.ts'
 import { estimate } from './estimates.ts'
+import { earlierNodeId } from './files/earlier-files.ts'
 import { grantOptions } from './files/grant-script.ts'
 import { propertiesText } from './files/node-properties.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
-import { freeIdBlock, usedIds } from './scan/used-ids.ts'
+import { freeIdBlock, joinedIdBlock, usedIds } from './scan/used-ids.ts'
 
 const topic = (more: Partial<TopicInventory> = {}): TopicInventory => ({
   name: 'orders',
@@ -87,6 +89,16 @@ test('the nodes get ids above those of stopped brokers and of controllers', asyn
   strictEqual(await blockWith({ brokers: [{ brokerId: 2000 }] }), 3000)
   strictEqual(await blockWith({ topics: [{ partitions: [{ currentVoters: [{ replicaId: 3000 }] }] }] }), 4000)
   strictEqual(freeIdBlock([1001, 2 ** 31 - 1]), 2000)
+})
+
+test('a plan keeps the ids of the plan that it replaces, once one of its nodes has joined', () => {
+  const text = '# A node\nnode.id=1001\nlog.dirs=data-1001\n'
+  const earlierId = earlierNodeId({ ofPlan: new Map([['node-1.properties', text]]), foreign: [] })
+  const blockWith = (name: string, replicaNodes: number[]) =>
+    joinedIdBlock({ topics: [{ name, partitions: [{ replicaNodes }] }] } as unknown as ClusterScan, earlierId)
+  strictEqual(blockWith('__lockstep_state', [1002, 1001, 1]), 1000)
+  strictEqual(blockWith('__lockstep_state', [2001, 1001]), undefined)
+  strictEqual(blockWith('orders', [1001]), undefined)
 })
 
 test('an estimate subtracts the write rate, and is unknown if a size is', () => {

@@ -50,6 +50,12 @@ export async function earlierFiles(directory: string): Promise<EarlierFiles> {
   return { ofPlan, foreign: names.filter(name => !ofPlan.has(name)) }
 }
 
+export function earlierNodeId({ ofPlan }: EarlierFiles): number | undefined {
+  const text = [...ofPlan].find(([name]) => NODE_FILE.test(name))?.[1] ?? ''
+  const id = /^node\.id\s*=\s*(\d+)$/m.exec(text)?.[1]
+  return id === undefined ? undefined : Number(id)
+}
+
 /** Undefined for a link or a directory, which no plan writes. */
 async function textOf(path: string): Promise<string | undefined> {
   try {
