@@ -20,13 +20,16 @@ export const keepsHistory = ({ from }: LostRange, { logStartOffset }: LogBounds)
 export const lossText = ({ from, to }: LostRange): string => `the Kafka brokers have lost offsets ${from} to ${to - 1}`
 
 /** What a stop keeps, and what it loses. */
-export function stopLossText(lost: LostRange, log: LogBounds): string {
+export function stopEffectText(lost: LostRange, log: LogBounds): string {
   const { from, to } = lost
   return keepsHistory(lost, log)
-    ? `${lossText(lost)}, so the stopped topic ends at offset ${from}, and loses the ${log.logEndOffset - from} ` +
-        'newest offsets that were mirrored. The recovery point does not allow for that'
-    : `${lossText(lost)}, so the stopped topic starts at offset ${to}, and loses the ${to - from} offsets before it`
+    ? `the stopped topic ends at offset ${from}, and loses the ${log.logEndOffset - from} newest offsets that were ` +
+        'mirrored. The recovery point does not allow for that'
+    : `the stopped topic starts at offset ${to}, and loses the ${to - from} offsets before it`
 }
+
+export const stopLossText = (lost: LostRange, log: LogBounds): string =>
+  `${lossText(lost)}, so ${stopEffectText(lost, log)}`
 
 export const evidenceToTruncate = (lost: LostRange): TruncationEvidence => ({
   reason: 'brokers_log_end',

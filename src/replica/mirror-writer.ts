@@ -30,6 +30,7 @@ export interface MirrorState {
   readonly cleanedOffset?: number
   /** Describes the records that no replica has any more. */
   readonly loss?: string
+  readonly missingRange?: LostRange | undefined
   readonly lostRange?: LostRange | undefined
   /** Present while the high watermark cannot advance. The whole ISR has the log up to `replicatedEnd`. */
   readonly underMinIsr?: { readonly inSync: number; readonly required: number; readonly replicatedEnd: number }
@@ -64,8 +65,9 @@ export class MirrorWriter {
     const cleanedOffset = isPartial && this.#partition.settings.compacts ? startOffset : log.cleaning.cleanedOffset
     const isEmpty = sizeBytes === 0 && !isPartial
     const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
-    const loss = isPartial ? this.#partition.loss : undefined
-    if (loss !== undefined) Object.assign(state, { loss, lostRange: this.#partition.lostRange })
+    const missingRange = isPartial ? this.#partition.tails?.missingRange(this.#partition) : undefined
+    if (missingRange)
+      Object.assign(state, { missingRange, loss: this.#partition.loss, lostRange: this.#partition.lostRange })
     const { isr, effectiveMinIsr: required } = this.#partition
     if (isr.length >= required) return state
     const { followerEnds, assignment } = this.#partition

@@ -92,6 +92,7 @@ export class MirrorReclaim {
     await this.#options.onRecordsLost(topicId, { partition: index, reason: stopLossText(lostRange, log) })
     if (truncates) await mirror.truncate(lostRange.from, evidenceToTruncate(lostRange))
     else await mirror.raiseLogStart(lostRange.to, evidenceToSkip(lostRange))
+    await partition.tails?.awaitBrokers(partition, lostRange)
   }
 
   /** A mirror that is stopping keeps foreign records. */

@@ -84,8 +84,10 @@ export class TopicHandOver {
         return blocker === undefined ? [] : [[standing.partition, blocker]]
       }),
     )
-    const unwritable = action === 'failover' ? minIsrWarnings(topic, standings, minIsr) : []
-    return { blockers, warnings: [...unreachable, ...unwritable, ...missingWarnings(standings)] }
+    // Without a broker in sync, the blocker names the remedy, and no broker can report `min.insync.replicas`.
+    const movable = standings.filter(({ inSync }) => inSync.length > 0)
+    const unwritable = action === 'failover' ? minIsrWarnings(topic, movable, minIsr) : []
+    return { blockers, warnings: [...unreachable, ...unwritable, ...missingWarnings(movable)] }
   }
 
   /**

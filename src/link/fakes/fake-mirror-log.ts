@@ -43,6 +43,8 @@ export class FakePartition {
   isLedByKafka = false
   /** It ends when the log is truncated to it. */
   lostRange: LostRange | undefined
+  /** A broker that is down may still have it. */
+  missingRange: LostRange | undefined
   /** Its leader does not respond to the link coordinator. */
   isUnreachable = false
   /** The result of every append while it is set. */
@@ -108,10 +110,11 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
     const { cleanedOffset, batches } = this.#partition
     const known = { replicasEnd: logEndOffset, lastEpoch: batches.at(-1)?.header.leaderEpoch }
     const state = { logStartOffset, logEndOffset, highWatermark: logEndOffset, leaderEpoch, isEmpty, cleanedOffset }
-    const { lostRange } = this.#partition
+    const { lostRange, missingRange } = this.#partition
     return {
       ...state,
       ...known,
+      ...(missingRange && { missingRange, loss: 'only broker 3 may have the records' }),
       ...(lostRange && lostRange.from < logEndOffset && { lostRange, loss: 'records are lost' }),
     }
   }

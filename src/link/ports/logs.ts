@@ -18,6 +18,8 @@ export interface MirrorLogState {
   readonly cleanedOffset?: number
   /** Describes the records that the node has dropped and the Kafka brokers have lost, with the remedy. */
   readonly loss?: string
+  /** The range of `loss`, also while a broker that is down may still have it. */
+  readonly missingRange?: LostRange | undefined
   /** Present once every Kafka broker has reported such a loss. Nothing can be replicated until the log goes back. */
   readonly lostRange?: LostRange | undefined
   /** The leader epoch of the last batch, as of the last `refresh`. Absent if there is none or it is unknown. */

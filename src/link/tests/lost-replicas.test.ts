@@ -59,6 +59,21 @@ test('the dry run of a failover counts the newest records that it would lose', a
   await fixture.engine.stop()
 })
 
+test('a dry run names the loss that depends on a broker which is down', async () => {
+  const { fixture, log } = await afterLoss()
+  Object.assign(log, { lostRange: undefined, missingRange: log.lostRange })
+  const request = { selection: { names: ['orders'] }, validateOnly: true }
+  const previewOf = async (action: 'failover' | 'promote') =>
+    JSON.stringify(await fixture.engine.alterMirrors('west', action, request))
+  match(
+    await previewOf('failover'),
+    /If they lack offset 10 too, the stopped topic ends at offset 10, and loses the 30/,
+  )
+  for (const action of ['failover', 'promote'] as const)
+    match(await previewOf(action), /"waitingFor":"only broker 3 may have the records"/)
+  await fixture.engine.stop()
+})
+
 test('a failover whose brokers lose records after its handover was recorded begins again', async () => {
   const { fixture, log } = await afterLoss()
   const { lostRange } = log

@@ -40,6 +40,7 @@ const READ_AHEAD_BYTES = 64 * 1024 * 1024
 const PERIOD_MS = 1000
 /** How long a new leader waits for a Kafka broker to reach its log end. */
 const PRODUCERS_MS = 5000
+const REJOIN_MS = 3000
 const POLL_MS = 20
 
 export class LogTails {
@@ -146,6 +147,14 @@ export class LogTails {
       this.#completing.get(replica) ?? this.#complete(replica).finally(() => this.#completing.delete(replica))
     this.#completing.set(replica, running)
     await running
+  }
+
+  /** Gives the brokers a moment to join the ISR after the log has gone back to them, so that a stop keeps them all. */
+  async awaitBrokers(replica: LedReplica, { brokerEnds }: LostRange): Promise<void> {
+    const { clock } = this.#options
+    const untilMs = clock.monotonicMs() + REJOIN_MS
+    const isWaiting = (): boolean => this.brokers.brokersOf(replica).length < brokerEnds.length
+    while (isWaiting() && !replica.unavailable && clock.monotonicMs() < untilMs) await this.#poll()
   }
 
   async close(): Promise<void> {

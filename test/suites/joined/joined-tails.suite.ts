@@ -2,7 +2,7 @@
  * Joined nodes keep only the tails of their mirrors (`lockstep.log.local.max.bytes`). The Kafka brokers' copies, and
  * everything that clients read, are those of a full copy. The tests build on each other.
  */
-import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -274,7 +274,8 @@ test('brokers that have lost dropped records get them from the source, or a fail
   const loss = new RegExp(`the stopped topic ends at offset ${flushedEnd}, and loses the ${2 * flushedEnd} newest`)
   await eventually(async () => {
     const preview = await previewFailover('rescued')
-    match(String(preview?.warnings), loss)
+    match(String(preview?.warnings?.[0]), loss)
+    doesNotMatch(JSON.stringify(preview), /Restart broker|when it returns/)
     strictEqual(preview?.partitions?.[0]?.stop_offset, flushedEnd)
   })
   await link.tryAlter('failover', ['rescued'])

@@ -1,14 +1,14 @@
 /** Failover: makes a mirror writable at once, with the records that it has. The reconciler resumes it after a crash. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { keepsHistory, stopLossText } from '../../../core/lost-range.ts'
+import { keepsHistory, stopEffectText, stopLossText } from '../../../core/lost-range.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import type { Phase, Phases } from '../../../core/phases.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
-import { type FinalLog, MirrorLogConflict } from '../../ports/index.ts'
+import { type FinalLog, MirrorLogConflict, type MirrorLogState } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import {
@@ -163,16 +163,29 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
   }
   if (!options.acceptFillers) await assertStoppable(context, record)
   const takeOver = await awaitClosedSource(context, id, 0)
-  const { partitions, warnings = [], ...ends } = await previewLogs(context, record, options)
-  const handoverPreview = await previewHandOver(context, record, 'failover')
+  const { partitions, warnings = [], losses, ...ends } = await previewLogs(context, record, options)
+  const lost = [...losses].flatMap(([partition, { lostRange }]) => (lostRange ? partition : []))
+  const { blockers, warnings: ofHandOver } = await previewHandOver(context, record, 'failover', lost)
+  const waitingFor = (partition: number): string | null =>
+    (lost.includes(partition) ? undefined : losses.get(partition)?.loss) ?? blockers.get(partition) ?? null
   const preview = {
     ...ends,
-    partitions: partitions.map(row => ({ ...row, waitingFor: handoverPreview.blockers.get(row.partition) ?? null })),
-    warnings: [...notesOf(context, id, takeOver), ...handoverPreview.warnings, ...warnings],
+    partitions: partitions.map(row => ({ ...row, waitingFor: waitingFor(row.partition) })),
+    warnings: [...[...losses].flatMap(lossWarning), ...notesOf(context, id, takeOver), ...ofHandOver, ...warnings],
   }
   return keepsRetention(context, id, options)
     ? { ...preview, retentionBytesAtRisk: 0 }
     : await withRetentionAtRisk(context, record, preview)
+}
+
+function lossWarning([partition, state]: readonly [number, MirrorLogState]): string[] {
+  const { lostRange, missingRange } = state
+  if (lostRange) return [`partition ${partition}: ${stopLossText(lostRange, state)}`]
+  if (!missingRange) return []
+  return [
+    `partition ${partition}: the end offset depends on the brokers that are down. If they lack offset ` +
+      `${missingRange.from} too, ${stopEffectText(missingRange, state)}`,
+  ]
 }
 
 /** Where the logs would end. An unreachable leader does not block a failover, so it causes only a warning. */
@@ -180,7 +193,8 @@ async function previewLogs(
   context: Context,
   record: MirrorRecord,
   { recovery }: FailoverOptions,
-): Promise<ActionResult> {
+): Promise<ActionResult & { readonly losses: ReadonlyMap<number, MirrorLogState> }> {
+  const losses = new Map<number, MirrorLogState>()
   try {
     const { logs: present, warnings } = await context.destination.handOver.previewLogs(
       record.topicId,
@@ -190,21 +204,20 @@ async function previewLogs(
     const logs = present.map(final => ({ ...final, mirroredEnd: brokersEndOf(final) ?? final.mirroredEnd }))
     const points = await stopPointsOf(context, record, logs, { recovery, isPreview: true })
     const endOffsets: number[] = []
-    const losses: string[] = []
     for (const [index, final] of logs.entries()) {
       const { partition, log, markers } = final
       const state = log.state()
       const end = brokersEndOf(final) ?? Math.max(points[index]?.stopOffset ?? 0, state.logEndOffset)
       endOffsets[partition] = end + markers
-      if (state.lostRange) losses.push(`partition ${partition}: ${stopLossText(state.lostRange, state)}`)
+      if (state.loss !== undefined) losses.set(partition, state)
     }
-    return { ...resultOf(points, endOffsets), warnings: [...losses, ...warnings] }
+    return { ...resultOf(points, endOffsets), warnings, losses }
   } catch (error) {
     if (!(error instanceof NodeUnreachable)) throw error
     const warning =
       `The end offsets and open transactions are unknown, because ${error.message}. ` +
       `The failover takes over that node's partitions, with the records that the Kafka brokers have.`
-    return { ...mirrorPositions(context, record), warnings: [warning] }
+    return { ...mirrorPositions(context, record), warnings: [warning], losses }
   }
 }
 

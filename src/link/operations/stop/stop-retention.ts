@@ -99,6 +99,6 @@ export async function withRetentionAtRisk(
   if (risk.retentionBytesAtRisk !== undefined) return { ...result, ...risk }
   const warning =
     `The data that retention will delete from "${record.mirrorTopic}" is unknown, ` +
-    'because no available Lockstep node leads one of its partitions.'
+    'because no available Lockstep node leads one of its partitions, or can read all of it.'
   return { ...result, warnings: [...(result.warnings ?? []), warning] }
 }

@@ -21,6 +21,7 @@ interface ReleasePreview {
 /** A promote checks its mirrors several times a second, and a cutover has blocked the source by then. */
 const MAX_AGE_MS = 2000
 
+/** `unblocked` has the partitions whose brokers return to the ISR through the stop itself. */
 export async function previewHandOver(
   {
     desired,
@@ -28,6 +29,7 @@ export async function previewHandOver(
   }: { readonly desired: DesiredState; readonly destination: Pick<Destination, 'fence' | 'handOver'> },
   record: MirrorRecord,
   action: HandOverAction,
+  unblocked: readonly number[] = [],
 ): Promise<HandOverPreview> {
   const [{ blockers, warnings }, release] = await Promise.all([
     destination.handOver.preview(record.topicId, action),
@@ -37,7 +39,8 @@ export async function previewHandOver(
   const ofRelease =
     blocker === undefined ? [] : record.startOffsets.map((_, partition) => [partition, blocker] as const)
   const denied = keptDenyWarnings(desired, destination.fence, record)
-  return { blockers: new Map([...ofRelease, ...blockers]), warnings: [...release.warnings, ...denied, ...warnings] }
+  const ofLogs = [...blockers].filter(([partition]) => !unblocked.includes(partition))
+  return { blockers: new Map([...ofRelease, ...ofLogs]), warnings: [...release.warnings, ...denied, ...warnings] }
 }
 
 /** Never rejects. A controller that does not respond is a blocker, because only it can remove the fence. */

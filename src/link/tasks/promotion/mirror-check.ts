@@ -96,7 +96,8 @@ function waitingFor(
   there: { highWatermark: number; lastStable: number; transaction: string | undefined },
   isolation: IsolationLevel,
 ): string | undefined {
-  const { logEndOffset, highWatermark } = log.state()
+  const { logEndOffset, highWatermark, loss } = log.state()
+  if (loss !== undefined) return loss
   if (there.highWatermark < 0) return 'the source did not report its high watermark'
   const behind = there.highWatermark - logEndOffset
   const isHeldBack = isolation === 'read_committed' && logEndOffset >= there.lastStable
