@@ -2,7 +2,7 @@
 import { equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PartitionView, SeenRecord } from '../support/differential/compare.ts'
-import { randomHistory } from '../support/differential/history.ts'
+import { type History, randomHistory } from '../support/differential/history.ts'
 import { type Copying, withOffsetRules } from '../support/differential/offset-rules.ts'
 import { TopicRun } from '../support/differential/topic-run.ts'
 import type { TopicSide } from '../support/scenarios/topic-side.ts'
@@ -28,7 +28,7 @@ function viewOf({ found = 12, newest = 13, start = 10, end = 14, group = 12 } = 
 }
 
 function problemsOf(copying: Copying, changes: Parameters<typeof viewOf>[0] = {}): string {
-  const run = new TopicRun({ ...randomHistory(1), retention: 'synced', ending: 'promote' }, {} as TopicSide)
+  const run = new TopicRun<History>({ ...randomHistory(1), retention: 'synced', ending: 'promote' }, {} as TopicSide)
   const views = { source: viewOf(), mirror: viewOf(changes), otherReads: {} }
   const { differences } = withOffsetRules({ *violations() {}, *differences() {} }, copying)
   return [...differences({ ...views, run, ledger: run.ledger, partition: 0, events: [], isStopped: false })].join('\n')

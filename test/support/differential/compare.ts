@@ -196,7 +196,16 @@ export function* keyDifferences(seen: Observation): Generator<string> {
   }
 }
 
-export function* syncDifferences({ source, mirror, run, isStopped }: Observation): Generator<string> {
+/** A recovery point sets a group back to one of its commits, or to the log start offset if it had none by then. */
+export function isRewound({ source, mirror: { group, uncommitted }, run }: Observation): boolean {
+  if (!run.mayBeRewound || !group || !source.group) return false
+  return (
+    group.offset <= uncommitted.start || (group.offset <= source.group.offset && run.commits.includes(group.offset))
+  )
+}
+
+export function* syncDifferences(seen: Observation): Generator<string> {
+  const { source, mirror, run, isStopped } = seen
   const keys = ['cleanup.policy', 'delete.retention.ms', 'message.timestamp.type']
   // In joined mode these are overridden while mirroring.
   if (isStopped)
@@ -206,7 +215,7 @@ export function* syncDifferences({ source, mirror, run, isStopped }: Observation
       yield `${key} is ${source.configs[key]} at the source and ${mirror.configs[key]} at the mirror`
   const { start } = mirror.uncommitted
   const isClamped = source.group && mirror.group && source.group.offset < start && mirror.group.offset <= start
-  if (!isClamped && !isDeepStrictEqual(source.group, mirror.group))
+  if (!isClamped && !isRewound(seen) && !isDeepStrictEqual(source.group, mirror.group))
     yield `the group is at ${JSON.stringify(source.group)} at the source and ` +
       `${JSON.stringify(mirror.group)} at the mirror`
 }

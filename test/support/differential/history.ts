@@ -25,6 +25,8 @@ export interface Write {
   readonly partition?: number
   /** A transactional producer keeps its first codec. */
   readonly codec?: Codec
+  /** An idempotent producer sends the records to the mirror. */
+  readonly isForwarded?: boolean
   /** One for each key. */
   readonly shapes?: readonly RecordShape[]
 }

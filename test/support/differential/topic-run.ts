@@ -14,7 +14,7 @@ interface Transaction {
   readonly partition: number
 }
 
-interface Written extends ClientRecord {
+export interface Written extends ClientRecord {
   readonly producer: number | undefined
   readonly transaction: Transaction
 }
@@ -33,27 +33,39 @@ export const firstOpenOffset = (ledger: Ledger): number | undefined =>
   ledger.entries().find(([, one]) => one.transaction.outcome === 'open')?.[0]
 
 /** The times to search for: before all records, at and just after some of them, and after all. */
-export function searchTimes(ledger: Ledger): number[] {
+export function searchTimes(ledger: Ledger, count = SEARCHES_PER_PARTITION): number[] {
   const times = [...new Set(ledger.values().map(({ timestamp }) => timestamp))].sort((a, b) => a - b)
-  const stride = Math.ceil(times.length / SEARCHES_PER_PARTITION)
+  const stride = Math.ceil(times.length / count)
   const sample = times.filter((_, index) => index % stride === 0).map((time, index) => time + (index % 2))
   return [START_TIMESTAMP, ...sample, ...times.slice(-1)]
     .map(time => Math.max(time, START_TIMESTAMP + 1))
     .concat(times.slice(-1).map(time => time + 1))
 }
 
-export class TopicRun {
-  readonly history: History
+interface Mirror {
+  readonly side: TopicSide
+  readonly topic: string
+}
+
+export class TopicRun<Played extends Pick<History, 'topic' | 'configs'> = History> {
+  readonly history: Played
   /** Of the first partition. */
   readonly ledger = new Map<number, Written>()
   readonly ledgers = [this.ledger]
+  /** The offsets that the topic's group has committed in the first partition. */
+  readonly commits: number[] = []
+  /** The failover of its mirror has used a recovery point. */
+  mayBeRewound = false
   policy: string
   /** The first partition's highest DeleteRecords offset. A killed broker may come back with a lower log start. */
   deletedBelow = 0
   readonly #source: TopicSide
+  readonly #mirror: Mirror | undefined
   readonly #open = new Map<number, Transaction>()
 
-  constructor(history: History, source: TopicSide) {
+  /** `mirror` receives the forwarded writes. */
+  constructor(history: Played, source: TopicSide, mirror?: Mirror) {
+    this.#mirror = mirror
     this.history = history
     this.#source = source
     this.policy = history.configs['cleanup.policy'] ?? 'delete'
@@ -96,6 +108,7 @@ export class TopicRun {
         return await this.#source.deleteRecords(topic, { [partition]: step.offset })
       }
       case 'commit-offset':
+        this.commits.push(offset)
         return await this.#call({ op: step.op, offset, metadata: `after ${this.ledger.size} records` })
       case 'configure':
         this.policy = step.configs['cleanup.policy'] ?? this.policy
@@ -115,7 +128,7 @@ export class TopicRun {
     }
   }
 
-  async #write({ keys, producer, codec, shapes }: Write, wanted: number): Promise<void> {
+  async #write({ keys, producer, codec, shapes, isForwarded }: Write, wanted: number): Promise<void> {
     // The driver can repeat only the first write of a transaction, and any first write to a partition can be rejected.
     const partition = this.#open.get(producer ?? -1)?.partition ?? wanted
     const ledger = this.ledgers[partition]
@@ -124,10 +137,16 @@ export class TopicRun {
     const begins = producer !== undefined && !this.#open.has(producer)
     if (begins) this.#open.set(producer, { outcome: 'open', partition })
     const transaction = this.#open.get(producer ?? -1) ?? { outcome: 'committed', partition }
-    const places = await this.#call<[number, number][]>({ op: 'write', partition, codec, records, begins }, producer)
+    const args = { op: 'write', partition, codec, records, begins }
+    const mirror = isForwarded ? this.#mirror : undefined
+    const places: [number, number][] = await (mirror
+      ? mirror.side.call('history-step', { ...args, topic: mirror.topic, isForwarded })
+      : this.#call(args, producer))
     for (const [index, record] of records.entries()) {
       const [offset = -1, timestamp = -1] = places[index] ?? []
-      ledger.set(offset, { ...record, timestamp, producer, transaction })
+      // Kafka acknowledges the retry of an idempotent batch with the batch's largest timestamp for every record.
+      const isAsSent = mirror && this.history.configs['message.timestamp.type'] !== 'LogAppendTime'
+      ledger.set(offset, { ...record, ...(!isAsSent && { timestamp }), producer, transaction })
     }
   }
 

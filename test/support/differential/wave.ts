@@ -145,8 +145,10 @@ export class Wave {
     const isPromoted = ({ history: { topic, ending } }: TopicRun) =>
       ending === 'promote' && !this.failures.has(topic) && !hasFailed(this.#observation(topic))
     await this.#alter('promote', isPromoted)
-    // The histories are unrelated, so one that is behind must not rewind the groups of the others.
-    this.#checkOmittedPartitions(await this.#alter('failover', run => !isPromoted(run), { use_latest_offsets: true }))
+    const rows = await this.#alter('failover', run => !isPromoted(run))
+    for (const run of this.#runs)
+      run.mayBeRewound = rows.some(row => row.mirror_topic_name === run.history.topic && row.recovery_point?.is_used)
+    this.#checkOmittedPartitions(rows)
     await this.#everyMirror(mirror => mirror.mirror_status === 'STOPPED')
   }
 
@@ -216,13 +218,13 @@ export class Wave {
   }
 
   /** Retries while a restarted node takes over. A FAILED mirror refuses a pause, and the comparison judges it. */
-  async #alter(action: string, isChosen: (run: TopicRun) => boolean, options?: object): Promise<AlterMirrorRow[]> {
+  async #alter(action: string, isChosen: (run: TopicRun) => boolean): Promise<AlterMirrorRow[]> {
     const accepted: AlterMirrorRow[] = []
     for (const [link, topics] of this.#byLink(isChosen)) {
       let left = topics
       await eventually(
         async () => {
-          const all = await link.tryAlter(action, left, options)
+          const all = await link.tryAlter(action, left)
           accepted.push(...all.filter(row => !row.error_code))
           const rows = all.filter(row => row.error_code && !/FAILED|already/.test(row.error_message ?? ''))
           left = rows.map(row => row.mirror_topic_name)

@@ -87,6 +87,7 @@ public final class HistoryStepCommand implements Command {
     private KafkaProducer<byte[], byte[]> producer(JsonNode args) {
         String id = args.path("transactionalId").asText("");
         String codec = args.path("codec").asText("none");
+        boolean isForwarded = args.path("isForwarded").asBoolean();
         String name = id.isEmpty() ? args.get("bootstrap").asText() + codec : id;
         boolean isNew = !producers.containsKey(name);
         var producer = producers.computeIfAbsent(name, key -> {
@@ -98,10 +99,12 @@ public final class HistoryStepCommand implements Command {
                 "reconnect.backoff.ms", "1000",
                 "metric.reporters", "",
                 "enable.metrics.push", "false",
-                "enable.idempotence", String.valueOf(!id.isEmpty()),
+                "enable.idempotence", String.valueOf(isForwarded || !id.isEmpty()),
                 "max.in.flight.requests.per.connection", "1",
                 "transaction.timeout.ms", "900000"));
             if (!id.isEmpty()) properties.put("transactional.id", id);
+            // A mirror that lags must not hold up the other histories.
+            if (isForwarded) properties.putAll(Map.of("max.block.ms", "3000", "request.timeout.ms", "4000", "delivery.timeout.ms", "5000"));
             return new KafkaProducer<>(properties);
         });
         if (isNew && !id.isEmpty()) producer.initTransactions();

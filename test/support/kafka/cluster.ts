@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly racks?: readonly string[]
   /** Extra or changed properties of every node. */
   readonly properties?: Readonly<Record<string, string>>
+  /** Of single brokers, by ascending node id. */
+  readonly brokerProperties?: readonly Readonly<Record<string, string>>[]
   /** Leaves out `siteDefaults`, for suites that compare Kafka's responses with those of a standalone node. */
   readonly kafkaDefaults?: boolean
   /** Ports of further listeners of a combined node, by name. */
@@ -153,6 +155,7 @@ async function planCluster({
   controllers = 1,
   racks = [],
   properties = {},
+  brokerProperties = [],
   kafkaDefaults = false,
   listeners: further = {},
   brokerListeners = [],
@@ -206,7 +209,8 @@ async function planCluster({
       ...(Object.keys(advertised).length > 0 ? { 'advertised.listeners': announced(places, advertised) } : {}),
     }
     const dataDirectory = data?.directory
-    return { id: index + 1, port, isBroker: true, dataDirectory, properties: { ...shared, ...role, ...properties } }
+    const all = { ...shared, ...role, ...properties, ...brokerProperties[index] }
+    return { id: index + 1, port, isBroker: true, dataDirectory, properties: all }
   })
   const controllerNodes = controllerPorts.map((port, index) =>
     // Brokers fetch from the address that the leader advertises.

@@ -11,7 +11,7 @@ export const chosenRounds = (inCi: number): number => Number(process.env['LOCKST
 export const integerBelow = (limit: number, random: Random): number => Math.floor(random() * limit)
 
 /** One of several. */
-export function pick<T>(choices: readonly T[], random: Random): T {
+export function pick<const T>(choices: readonly T[], random: Random): T {
   const chosen = choices[integerBelow(choices.length, random)]
   if (chosen === undefined) throw new Error('nothing to choose from')
   return chosen

@@ -49,6 +49,7 @@ export interface AlterMirrorRow {
   readonly error_code: number | null
   readonly error_message: string | null
   readonly open_transactions?: number
+  readonly recovery_point?: { readonly is_used: boolean }
   readonly warnings?: readonly string[]
   readonly partitions?: readonly { readonly stop_offset: number | null; readonly last_known_lag: number | null }[]
   readonly messages_truncated?: number | null

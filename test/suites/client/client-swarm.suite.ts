@@ -1,0 +1,3 @@
+/** The swarm in client mode. */
+process.env['LOCKSTEP_MODE'] = 'client'
+await import('../mirroring/swarm.suite.ts')

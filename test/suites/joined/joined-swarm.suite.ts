@@ -1,0 +1,3 @@
+/** The swarm in joined mode. */
+process.env['LOCKSTEP_MODE'] = 'joined'
+await import('../mirroring/swarm.suite.ts')
