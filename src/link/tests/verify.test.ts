@@ -233,7 +233,11 @@ test('the end of a link ends its verifications at once', async () => {
 
 // Release 0.4.0 deleted unexpired records of a mirror on a tail, and reported the rest as equal.
 test("records that the mirror's own retention would keep, and that it lacks, make the result incomplete", async () => {
-  for (const [retentionMs, retentionBytes, outcome] of [
+  for (const [retentionMs, retentionBytes, outcome, state] of [
+    ['-1', '100000', 'INCOMPLETE', 'compacted'],
+    ['-1', '100000', 'INCOMPLETE', 'stopped'],
+    ['-1', '300', 'EQUAL', 'compacted'],
+    ['-1', '300', 'INCOMPLETE'],
     ['-1', '-1', 'INCOMPLETE'],
     ['-1', '100000', 'INCOMPLETE'],
     ['-1', '100', 'EQUAL'],
@@ -244,17 +248,22 @@ test("records that the mirror's own retention would keep, and that it lacks, mak
     await fixture.clock.advance(5000)
     const ownRetention = linkRequest('west', { 'topic.config.sync.include': 'delete.retention.ms' })
     await fixture.engine.createLink(ownRetention, { validateOnly: false, validateLink: true })
-    fixture.source.addTopic('orders', 1).partitions[0]?.append(batchAt(0, 3), batchAt(3, 2), batchAt(5, 4))
+    const topic = fixture.source.addTopic('orders', 1)
+    if (state === 'compacted') topic.configs.set('cleanup.policy', { value: 'compact,delete', overridden: true })
+    topic.partitions[0]?.append(batchAt(0, 3), batchAt(3, 2), batchAt(5, 4))
     const configs = new Map(Object.entries({ 'retention.ms': retentionMs, 'retention.bytes': retentionBytes }))
     await fixture.engine.createMirror('west', { ...mirrorRequest('orders'), configs })
     await fixture.mirrorAll()
+    if (state === 'stopped')
+      await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
     const log = partitionOf(fixture, 'orders')
     Object.assign(log, { logStartOffset: 5, batches: log.batches.slice(2) })
     const view = await verify(fixture, requested(['orders']))
-    equal(view.outcome, outcome, `retention.ms=${retentionMs}, retention.bytes=${retentionBytes}`)
+    equal(view.outcome, outcome, `retention.ms=${retentionMs}, retention.bytes=${retentionBytes}, ${state}`)
     const [, missing] = view.topics[0]?.partitions[0]?.notCompared ?? []
     if (outcome !== 'EQUAL')
       match(JSON.stringify(missing), /"from":0,"to":5.* within its retention\.ms.* still has them/)
+    else if (state) match(JSON.stringify(missing), /can no longer be determined/)
     await fixture.engine.stop()
   }
 })

@@ -208,11 +208,10 @@ export class Verification {
     const configs = runtime(linkId)?.configs
     if (!configs || logStartFollowsSource(configs)) return undefined
     const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
-    // The brokers apply `retention.bytes` once the mirror has stopped.
-    if (state === 'STOPPED' && retentionBytes >= 0) return undefined
     const oldestKeptMs = retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs))
-    // Nodes that write through the client port apply only `retention.ms`.
-    return { oldestKeptMs, retentionBytes: destination.appender.comparison === 'record' ? -1 : retentionBytes }
+    // Nodes that write through the client port apply only `retention.ms`. After a stop, the brokers apply both.
+    const isByAge = destination.appender.comparison === 'record' && state !== 'STOPPED'
+    return { oldestKeptMs, retentionBytes: isByAge ? -1 : retentionBytes }
   }
 
   #source(waiting: (reason: string | undefined) => void): RetryingSource {

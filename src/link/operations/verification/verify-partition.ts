@@ -1,6 +1,7 @@
 /** Verifies one partition of a mirror: compares the range that both logs have, and reports the ranges it could not. */
 
 import { messageOf } from '../../../core/errors.ts'
+import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
 import { comparedAt, type Destination, type ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -42,6 +43,9 @@ const chunkBytes = 512 * 1024
 const attemptsMax = 3
 /** Retention by size also counts the records above the high watermark, which are not compared. */
 const replicatedShare = 0.9
+/** An estimated size below this share of `retention.bytes` cannot have justified a deletion. */
+const estimatedShare = 0.25
+const samples = 8
 
 /** The offset range of each log. `to` is exclusive. */
 interface Bounds {
@@ -111,8 +115,9 @@ class PartitionVerification {
     const before = progress.uncompared.length
     const difference = (await comparePartition(ends, range, progress)) ?? (await this.#unendedTransaction(log))
     const isWhole = !difference && progress.uncompared.length === before && this.#requested.to === undefined
-    await this.#reportDeletedEarly(bounds, progress, isWhole ? progress.bytes : undefined)
-    return { range, difference, isIncomplete: !isCovered || progress.uncompared.length > before }
+    const isIncomplete = !isCovered || progress.uncompared.length > before
+    const isDeletedEarly = await this.#reportDeletedEarly(bounds, progress, isWhole ? progress.bytes : undefined)
+    return { range, difference, isIncomplete: isIncomplete || isDeletedEarly }
   }
 
   /** Equal batches do not help a read_committed consumer that waits for a marker which will never be fetched. */
@@ -193,33 +198,55 @@ class PartitionVerification {
 
   /**
    * Reports deleted records that the mirror's own retention would keep. Releases 0.3.0 and 0.4.0 deleted such records
-   * if a search by time found none. `keptBytes` is the mirror's size, if all of it was compared.
+   * if a search by time found none. `comparedBytes` is present if the whole common range was compared. Resolves to true if
+   * `retention.bytes` cannot explain the deletion either.
    */
   async #reportDeletedEarly(
     { source, mirror }: Bounds,
     { uncompared }: ComparisonProgress,
-    keptBytes: number | undefined,
-  ): Promise<void> {
+    comparedBytes: number | undefined,
+  ): Promise<boolean> {
     const { isCompacted } = this.#mirror
     const ownRetention = this.#mirror.ownRetention()
     const { partition, from = 0 } = this.#requested
-    const { sourceTopic, startOffsets } = this.#record()
+    const { sourceTopic, startOffsets, stopPoints } = this.#record()
     const first = Math.max(source.from, startOffsets[partition] ?? 0, from)
-    if (!ownRetention || first >= mirror.from) return
+    if (!ownRetention || first >= mirror.from) return false
     const { retentionBytes } = ownRetention
-    // Compaction can shrink a log after its size has justified a deletion.
-    if (retentionBytes >= 0 && (isCompacted || (keptBytes ?? Infinity) >= replicatedShare * retentionBytes)) return
+    if (retentionBytes >= 0 && (comparedBytes ?? -1) >= replicatedShare * retentionBytes) return false
     const spec = { timestampMs: BigInt(ownRetention.oldestKeptMs) }
     const found = await this.#mirror.source.query((cluster, signal) =>
       cluster.listOffsets(sourceTopic, [partition], { spec, isolation: 'read_uncommitted', signal }),
     )
     const missing = { from: Math.max(first, found.get(partition) ?? source.to), to: Math.min(mirror.from, source.to) }
-    if (missing.from >= missing.to) return
-    const reason =
-      `the mirror has deleted records that are within its retention.ms${retentionBytes < 0 ? '' : ' and retention.bytes'}. ` +
-      'The source still has them: ' +
-      'delete the mirror and create it again, or copy them from the source if the topic was promoted'
+    if (missing.from >= missing.to) return false
+    // Compaction can shrink a log after its size has justified a deletion, and clients write to a stopped mirror.
+    const isSizeKnown = comparedBytes !== undefined && !isCompacted && stopPoints.length === 0
+    const isUnsure =
+      retentionBytes >= 0 && !isSizeKnown && (await this.#uncompactedBytes()) >= estimatedShare * retentionBytes
+    const reason = isUnsure
+      ? 'the mirror has deleted records that are within its retention.ms. Whether its size had reached ' +
+        'retention.bytes can no longer be determined'
+      : `the mirror has deleted records that are within its retention.ms${retentionBytes < 0 ? '' : ' and retention.bytes'}. ` +
+        'The source still has them: ' +
+        'delete the mirror and create it again, or copy them from the source if the topic was promoted'
     uncompared.push({ ...missing, reason })
+    return !isUnsure
+  }
+
+  /** Estimates the size of the local log if every offset had a record as large as those of its densest sample. */
+  async #uncompactedBytes(): Promise<number> {
+    const log = await this.#openLog()
+    const { logStartOffset, highWatermark } = await log.refresh()
+    const offsets = highWatermark - logStartOffset
+    let recordBytes = 0
+    for (let sample = 0; sample < Math.min(samples, offsets); sample++) {
+      const offset = logStartOffset + Math.floor((sample * offsets) / Math.min(samples, offsets))
+      const batches = [...batchesIn(await log.readBatches({ offset, maxBytes: chunkBytes }))]
+      const sumOf = (key: 'sizeBytes' | 'recordCount'): number => batches.reduce((sum, batch) => sum + batch[key], 0)
+      recordBytes = Math.max(recordBytes, sumOf('sizeBytes') / Math.max(1, sumOf('recordCount')))
+    }
+    return offsets * recordBytes
   }
 
   #sourceEnd(): ReadableEnd {
