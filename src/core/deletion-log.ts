@@ -28,6 +28,7 @@ const LINES_MAX: Readonly<Record<DeletionReason, number>> = {
   restore: Infinity,
   foreign_markers: Infinity,
   brokers_log_end: Infinity,
+  follower_rewind: Infinity,
 }
 const WINDOW_MS = 60_000
 

@@ -10,7 +10,7 @@ interface BrokerReports {
 }
 
 export type RetentionEvidence =
-  /** No record below `endOffset` has a timestamp above `largestTimestampMs`. */
+  /** The largest timestamp of the segments below `endOffset`, or of the last records before the match of a search. */
   | {
       readonly reason: 'retention_time'
       readonly endOffset: number
@@ -50,6 +50,14 @@ export type TruncationEvidence =
   /** The log was read from `firstOffset` to its last batch, and had this many data records there. */
   | { readonly reason: 'foreign_markers'; readonly firstOffset: number; readonly records: number }
   | ({ readonly reason: 'brokers_log_end' } & BrokerReports)
+  /** A follower outside the ISR copies the log again. Another broker's log reaches the start of this node's tail. */
+  | {
+      readonly reason: 'follower_rewind'
+      readonly follower: number
+      readonly isr: readonly number[]
+      readonly supplierEnd: number
+      readonly localStartOffset: number
+    }
 
 /** `mirror.unclean.truncation.policy` */
 type TruncationPolicy = 'fail' | 'truncate'
@@ -215,8 +223,13 @@ function lowestEnd(evidence: TruncationEvidence): number | undefined {
       return evidence.records === 0 ? evidence.firstOffset : undefined
     case 'brokers_log_end':
       return largestEnd(evidence)
+    case 'follower_rewind':
+      return mayRewind(evidence) ? 0 : undefined
   }
 }
+
+export const mayRewind = (evidence: Extract<TruncationEvidence, { reason: 'follower_rewind' }>): boolean =>
+  !evidence.isr.includes(evidence.follower) && evidence.supplierEnd >= evidence.localStartOffset
 
 /** Undefined unless every broker has reported. */
 function largestEnd({ brokers, reportedEnds }: BrokerReports): number | undefined {

@@ -65,6 +65,14 @@ export async function truncateFrom(
   deletions.record(name, { from: Math.max(logStartOffset, log.logEndOffset), to }, evidence)
 }
 
+/** Returns the offset to which a follower that ends at `followerEnd` is told to truncate: the log start offset. */
+export function rewindFollower(replica: ReplicaLog, followerEnd: number, evidence: TruncationEvidence): number {
+  const { name, log, deletions } = replica
+  checkTruncation(name, log.logStartOffset, evidence)
+  deletions.record(name, { from: log.logStartOffset, to: followerEnd }, evidence)
+  return log.logStartOffset
+}
+
 /** Deletes the oldest local segments below the high watermark, until they amount to `bytes`. */
 export async function dropSegments(replica: ReplicaLog, bytes: number, evidence: DropEvidence): Promise<void> {
   const { name, log, deletions } = replica

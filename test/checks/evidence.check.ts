@@ -12,6 +12,7 @@ const GATES = [
   'src/replica/remove-records.ts deleteBelow',
   'src/replica/remove-records.ts restartAbove',
   'src/replica/remove-records.ts truncateFrom',
+  'src/replica/remove-records.ts rewindFollower',
   'src/replica/remove-records.ts dropSegments',
   'src/replica/remove-records.ts dropAndSkip',
   'src/replica/remove-records.ts deleteReplicaLog',

@@ -4,10 +4,12 @@
  */
 import type { ByteBudget, ReleaseBytes } from '../../core/byte-budget.ts'
 import type { Clock } from '../../core/clock.ts'
+import { mayRewind } from '../../core/evidence.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { ReadResult } from '../../log/log-reader.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { rewindFollower } from '../remove-records.ts'
 import { type BrokerReads, batchesBelow, READ_BYTES_MAX } from './broker-reads.ts'
 import type { RemovedTombstones } from './removed-tombstones.ts'
 import type { TailedReplica } from './tailed-replica.ts'
@@ -139,14 +141,16 @@ export class FollowerRead {
     const follower = this.#follower
     const broker = this.#source?.broker ?? -1
     this.pause()
-    if (assignment.isr.includes(follower) || (followerEnds.get(broker) ?? -1) < log.tail.startOffset)
+    const ends = { supplierEnd: followerEnds.get(broker) ?? -1, localStartOffset: log.tail.startOffset }
+    const evidence = { reason: 'follower_rewind', follower, isr: assignment.isr, ...ends } as const
+    if (!mayRewind(evidence))
       throw new PartitionUnavailable(
         ErrorCode.REPLICA_NOT_AVAILABLE,
         `broker ${follower} must copy ${name} again, once it has left the ISR and broker ${broker} has the whole log`,
       )
     const fields = { partition: name, follower, broker, fromOffset, toOffset: log.logStartOffset }
     this.#parts.logger.warn('a follower copies a compacted partition again, because it could miss a tombstone', fields)
-    return { kind: 'rewind', offset: log.logStartOffset }
+    return { kind: 'rewind', offset: rewindFollower(this.#replica, fromOffset, evidence) }
   }
 
   #chooseSource(): Source | undefined {
