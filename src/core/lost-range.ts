@@ -31,6 +31,17 @@ export function stopEffectText(lost: LostRange, log: LogBounds): string {
 export const stopLossText = (lost: LostRange, log: LogBounds): string =>
   `${lossText(lost)}, so ${stopEffectText(lost, log)}`
 
+const LOSSES_SHOWN = 3
+
+/** Takes one text for each partition. */
+export function firstLosses(texts: readonly string[]): string[] {
+  if (texts.length <= LOSSES_SHOWN + 1) return [...texts]
+  return [
+    ...texts.slice(0, LOSSES_SHOWN),
+    `${texts.length - LOSSES_SHOWN} more partitions are affected in the same way`,
+  ]
+}
+
 export const evidenceToTruncate = (lost: LostRange): TruncationEvidence => ({
   reason: 'brokers_log_end',
   ...reportsOf(lost),

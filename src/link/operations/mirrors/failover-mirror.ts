@@ -1,7 +1,7 @@
 /** Failover: makes a mirror writable at once, with the records that it has. The reconciler resumes it after a crash. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { keepsHistory, stopEffectText, stopLossText } from '../../../core/lost-range.ts'
+import { firstLosses, keepsHistory, stopEffectText, stopLossText } from '../../../core/lost-range.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import type { Phase, Phases } from '../../../core/phases.ts'
 import { linkError } from '../../api/errors.ts'
@@ -171,7 +171,12 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
   const preview = {
     ...ends,
     partitions: partitions.map(row => ({ ...row, waitingFor: waitingFor(row.partition) })),
-    warnings: [...[...losses].flatMap(lossWarning), ...notesOf(context, id, takeOver), ...ofHandOver, ...warnings],
+    warnings: [
+      ...firstLosses([...losses].flatMap(lossWarning)),
+      ...notesOf(context, id, takeOver),
+      ...ofHandOver,
+      ...warnings,
+    ],
   }
   return keepsRetention(context, id, options)
     ? { ...preview, retentionBytesAtRisk: 0 }

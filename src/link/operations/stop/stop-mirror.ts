@@ -5,6 +5,7 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { firstLosses } from '../../../core/lost-range.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
 import { type FinalLog, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
@@ -156,7 +157,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
   const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
 
-  const warnings = [...lossesOf(context.changes.current(id)), ...prepared.warnings, ...ofGroups]
+  const warnings = [...firstLosses(lossesOf(context.changes.current(id))), ...prepared.warnings, ...ofGroups]
   const taken = startOffsets.length - partitions.length
   if (taken > 0)
     warnings.push(
