@@ -37,6 +37,7 @@ const CAUSES: Readonly<Record<HealthCode, string>> = {
   TOMBSTONES_AT_RISK: 'The source may remove tombstones that the mirror lacks, or a check of its keys is pending.',
   VISIBLE_FILLERS: 'In client mode, consumers can read [fillers](../client-mode.md#start-offsets).',
   TIME_SEARCH_FAILS: 'In client mode, a [search by time](../client-mode.md#searches-by-time) finds no offset.',
+  RETENTION_REFUSED: "The second check stops the mirror's own retention, so the mirror keeps growing.",
   CONFIG_REFUSED: 'The destination would [refuse a config](../disaster-recovery.md#refused-configs) at a stop.',
   FENCE_NOT_REMOVABLE: "In client mode, the nodes may no longer delete the fence's ACLs, so no stop can finish.",
   FORWARDING_AT_RISK: 'A joined link forwards, but has no standby in sync, or a node lacks a listener.',
@@ -78,7 +79,7 @@ const INCIDENTS: Readonly<Record<IncidentKind, readonly [event: string, remedy: 
   ],
   retention_refused: [
     "The mirror's own retention was about to delete records that neither their age nor their size justifies.",
-    'Nothing was deleted, and the mirror keeps growing. Report the incident as a bug.',
+    "Nothing was deleted. Replace the partition's replicas on the Kafka brokers, whose time index may be damaged. If that does not help, report the incident as a bug.",
   ],
 }
 

@@ -1,13 +1,21 @@
 /**
  * The second check before Lockstep applies retention itself. It uses nothing of the first decision but its offset: it
- * reads the end of the range, and compares that with the limits again.
+ * reads the log, and compares what it finds with the limits again.
  */
+import type { RetentionEvidence } from '../core/evidence.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
 import { recordsIn } from '../protocol/batches/records-of.ts'
 import { batchesOf, type OffsetRange, partsFromEnd, type SearchedLog } from './time-search.ts'
 
 /** How much one read of the check should return. */
 export const CHECKED_BYTES = 64 * 1024
+
+/** Whoever applies retention reports each refusal again at its next check, which is due within `repeatMs`. */
+export interface RetentionRefusal {
+  readonly partition: number
+  readonly reason: string
+  readonly repeatMs: number
+}
 
 export interface PlannedDeletion extends OffsetRange {
   readonly limits: RetentionLimits
@@ -19,7 +27,7 @@ export interface PlannedDeletion extends OffsetRange {
 
 export type RetentionVerdict =
   /** An offset gap after the last expired record stays, because a consumer in it would be out of range. */
-  | { readonly kind: 'justified'; readonly endOffset: number }
+  | { readonly kind: 'justified'; readonly evidence: RetentionEvidence }
   /** The range has no records, or its last ones have no timestamp, so reading cannot tell its age. */
   | { readonly kind: 'undated' }
   | { readonly kind: 'refused'; readonly reason: string }
@@ -30,19 +38,44 @@ export async function checkRetention(
 ): Promise<RetentionVerdict> {
   const { startOffset, endOffset, limits, nowMs, keptBytes } = deletion
   const { retentionMs, retentionBytes } = limits
-  if (retentionBytes >= 0 && keptBytes >= retentionBytes) return { kind: 'justified', endOffset }
+  if (retentionBytes >= 0 && keptBytes >= retentionBytes)
+    return { kind: 'justified', evidence: { reason: 'retention_size', endOffset, keptBytes, retentionBytes } }
   const last = await lastRecords(log, deletion)
   if (!last) return { kind: 'undated' }
   const { newest } = last
   if (retentionMs >= 0 && nowMs !== undefined) {
     if (newest < 0n) return { kind: 'undated' }
-    if (newest < nowMs - retentionMs) return { kind: 'justified', endOffset: last.endOffset }
+    const times = { largestTimestampMs: Number(newest), cutoffMs: Math.floor(nowMs - retentionMs) }
+    if (newest < times.cutoffMs)
+      return { kind: 'justified', evidence: { reason: 'retention_time', endOffset: last.endOffset, ...times } }
   }
   const reason =
-    `retention was about to delete offsets ${startOffset} to ${endOffset - 1}, although they end with the timestamp ` +
-    `${newest}, and neither retention.ms=${retentionMs} nor retention.bytes=${retentionBytes} justifies that. ` +
-    'Nothing was deleted'
+    `retention was about to delete offsets ${startOffset} to ${endOffset - 1}, although their last record is from ` +
+    `${timeText(newest)}, and neither retention.ms=${retentionMs} nor retention.bytes=${retentionBytes} justifies ` +
+    "that. Nothing was deleted. Replace the partition's replicas on the Kafka brokers, whose time index may be " +
+    'damaged. If that does not help, report it as a bug'
   return { kind: 'refused', reason }
+}
+
+const timeText = (timestamp: bigint): string => new Date(Number(timestamp)).toJSON() ?? `timestamp ${timestamp}`
+
+/**
+ * The size of a range that had `recordedBytes` when it was written. The range is read in full only if its first batches
+ * show traces of compaction.
+ */
+export async function presentBytes(
+  log: Pick<SearchedLog, 'read'>,
+  range: OffsetRange,
+  recordedBytes: number,
+): Promise<number> {
+  let [bytes, next, isThinned] = [0, range.startOffset, false]
+  for await (const { header } of batchesOf(log, range)) {
+    isThinned ||= header.baseOffset > next || header.recordCount <= header.lastOffset - header.baseOffset
+    next = header.lastOffset + 1
+    bytes += header.sizeBytes
+    if (!isThinned && bytes >= CHECKED_BYTES / 2) return recordedBytes
+  }
+  return Math.min(bytes, recordedBytes)
 }
 
 /** The largest timestamp and the end of the last records of the range. Undefined if compaction has removed them all. */

@@ -75,8 +75,9 @@ test('searches find the first match, and retention deletes no unexpired record, 
     const deletion = { startOffset, limits: { retentionMs: 0, retentionBytes: -1 }, nowMs: Number(time), keptBytes: 0 }
     const last = records.findLast(({ offset }) => offset < endOffset)
     // A consumer in a gap that compaction has left must not get out of range.
-    const verdict = last ? { kind: 'justified', endOffset: last.offset + 1 } : { kind: 'undated' }
-    deepStrictEqual(await checkRetention(log, { ...deletion, endOffset }), verdict, `seed ${seed}`)
+    const verdict = await checkRetention(log, { ...deletion, endOffset })
+    const confirmed = verdict.kind === 'justified' ? verdict.evidence.endOffset : verdict.kind
+    strictEqual(confirmed, last ? last.offset + 1 : 'undated', `seed ${seed}`)
     if (expected)
       strictEqual((await checkRetention(log, { ...deletion, endOffset: expected.offset + 1 })).kind, 'refused')
   }

@@ -53,7 +53,15 @@ export class DroppedRanges {
   /** Durably adds the segments below `endOffset`. The caller deletes them afterwards. */
   async add(segments: readonly DroppedRange[], endOffset: number): Promise<void> {
     const added = segments.map(({ baseOffset, sizeBytes }) => ({ baseOffset, sizeBytes }))
-    const ranges = [...thinned([...this.#ranges.slice(0, -1), ...added]), { baseOffset: endOffset, sizeBytes: 0 }]
+    await this.#save([...thinned([...this.#ranges.slice(0, -1), ...added]), { baseOffset: endOffset, sizeBytes: 0 }])
+  }
+
+  /** Durably keeps only the end offset, as if this node had never had the records before it. */
+  async forgetSizes(): Promise<void> {
+    if (this.#ranges.length > 1) await this.#save(this.#ranges.slice(-1))
+  }
+
+  async #save(ranges: readonly DroppedRange[]): Promise<void> {
     const lines = ranges.map(({ baseOffset, sizeBytes }) => `${baseOffset} ${sizeBytes}`)
     await saveFile(this.#fs, `${this.#directory}/${DROPPED_FILE}`, formatCheckpoint(lines))
     this.#ranges = ranges

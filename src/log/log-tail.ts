@@ -82,6 +82,11 @@ export class LogTail {
     })
   }
 
+  /** The dropped ranges no longer count for retention by size. */
+  forgetSizes(): Promise<void> {
+    return this.#log.writer.change(() => this.#contents.dropped.forgetSizes())
+  }
+
   /** Deletes all segments, and continues at the end of a history that other replicas have. */
   startAt(start: TailStart): Promise<void> {
     return this.#log.writer.change(() => restartAsTail(this.#log, start))

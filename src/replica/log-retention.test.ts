@@ -152,7 +152,7 @@ test('when the wall clock jumps forward, age counts again after an hour, or when
   }
 })
 
-test('the second check refuses a deletion that neither time nor size justifies, with one incident', async () => {
+test('the second check refuses a deletion that neither time nor size justifies, and reports that each time', async () => {
   const mistakes = [
     { reason: 'retention_time', endOffset: 3, largestTimestampMs: 0, cutoffMs: 1 },
     { reason: 'retention_size', endOffset: 3, keptBytes: 1000, retentionBytes: 600 },
@@ -163,7 +163,7 @@ test('the second check refuses a deletion that neither time nor size justifies, 
     partition.log.retentionEvidence = async () => mistake
     await advance(MINUTE_MS)
     await advance(5 * MINUTE_MS)
-    deepStrictEqual([partition.log.logStartOffset, incidents.length], [0, 1])
+    deepStrictEqual([partition.log.logStartOffset, incidents.length], [0, 2])
     match(incidents[0] ?? '', /delete offsets 0 to 2, .* neither retention\.ms=3600000 nor retention\.bytes=600/)
     await retention.close()
     await bench.close()

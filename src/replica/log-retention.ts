@@ -1,11 +1,15 @@
 /** Periodically deletes old segments of led partitions, by `retention.ms` and `retention.bytes`. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { CHECKED_BYTES, checkRetention } from '../client/retention-check.ts'
+import {
+  CHECKED_BYTES,
+  checkRetention,
+  type RetentionRefusal,
+  type RetentionVerdict,
+} from '../client/retention-check.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
-import type { RetentionEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
 import type { Uuid } from '../core/uuid.ts'
@@ -15,7 +19,7 @@ import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 import { deleteBelow } from './remove-records.ts'
 import type { RetentionGate } from './retention-gate.ts'
-import { tailRetentionEvidence } from './tail/tail-retention.ts'
+import { bytesFrom, expiredEnd } from './tail/tail-retention.ts'
 
 export interface LogRetentionOptions {
   readonly replicas: {
@@ -23,8 +27,7 @@ export interface LogRetentionOptions {
     storageFailed(partition: Partition, error: unknown): void
   }
   readonly gate: RetentionGate
-  /** Records an incident of a mirror whose deletion the second check has refused. */
-  readonly onRefused: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
+  readonly onRefused: (topicId: Uuid, refusal: RetentionRefusal) => Promise<void>
   /** `log.retention.check.interval.ms` */
   readonly intervalMs: number
   readonly clock: Clock
@@ -32,10 +35,9 @@ export interface LogRetentionOptions {
 }
 
 interface Decision {
-  readonly evidence: RetentionEvidence
+  readonly endOffset: number
   readonly limits: RetentionLimits
   readonly nowMs: number | undefined
-  readonly isPartial: boolean
 }
 
 /** Kafka's delay before the first check. */
@@ -52,8 +54,6 @@ export class LogRetention {
   readonly #options: LogRetentionOptions
   readonly #logger: Logger
   readonly #timer: Timer
-  /** The partitions whose last deletion was refused. One incident is enough for them. */
-  readonly #refused = new WeakSet<Partition>()
   #running: Promise<void> | undefined
   #closed = false
   #lastCheck: { readonly wallMs: number; readonly monotonicMs: number }
@@ -120,48 +120,43 @@ export class LogRetention {
     const limits = this.#limitsOf(partition)
     if (!limits) return
     const { isPartial } = log.tail
-    const evidence = isPartial
-      ? await tailRetentionEvidence(partition, limits, nowMs)
-      : await log.retentionEvidence(highWatermark, { nowMs, limits })
+    const ofSegments = isPartial ? undefined : await log.retentionEvidence(highWatermark, { nowMs, limits })
+    const endOffset = isPartial ? await expiredEnd(partition, limits, nowMs) : (ofSegments?.endOffset ?? 0)
     // After a drop, the local segments say nothing about the records before them.
-    if (!evidence || evidence.endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial) return
-    const endOffset = await this.#confirmedEnd(partition, { evidence, limits, nowMs, isPartial })
-    if (endOffset === undefined) return
+    if (endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial) return
+    const verdict = await this.#secondCheck(partition, { endOffset, limits, nowMs })
+    if (!verdict || verdict.kind === 'refused') return
+    // Only a local segment shows when its records were written.
+    const evidence = ofSegments ?? (verdict.kind === 'justified' ? verdict.evidence : undefined)
+    if (!evidence) return
     await partition.writes.run(async () => {
       // The decision is void if the limits have changed, or if other records may have taken these offsets.
       const isCurrent = partition.leaderEpoch === leaderEpoch && partition.truncations === truncations
       if (!isCurrent || !isDeepStrictEqual(this.#limitsOf(partition), limits)) return
-      await deleteBelow(partition, Math.min(endOffset, partition.highWatermark), evidence)
+      await deleteBelow(partition, Math.min(evidence.endOffset, partition.highWatermark), evidence)
       partition.logStartMoved()
     })
   }
 
-  /** Undefined if nothing may be deleted. */
-  async #confirmedEnd(
-    partition: Partition,
-    { evidence, limits, nowMs, isPartial }: Decision,
-  ): Promise<number | undefined> {
-    const { topicId, index, name, log, whole, settings } = partition
-    const { endOffset } = evidence
-    // Compaction has shrunk the dropped ranges by an unknown amount.
-    const sizes = isPartial && settings.compacts ? [] : log.tail.sizes
-    const keptBytes = sizes.reduce((sum, range) => sum + (range.baseOffset >= endOffset ? range.sizeBytes : 0), 0)
-    const read = batchReader(whole, CHECKED_BYTES)
-    const deletion = { startOffset: log.logStartOffset, endOffset, limits, nowMs, keptBytes }
-    const verdict = await checkRetention({ read }, deletion).catch(error => {
+  /** Undefined if the log could not be read. */
+  async #secondCheck(partition: Partition, decision: Decision): Promise<RetentionVerdict | undefined> {
+    const { topicId, index, name, log, whole } = partition
+    const { endOffset, limits } = decision
+    const check = async (): Promise<RetentionVerdict> => {
+      const deletion = { ...decision, startOffset: log.logStartOffset }
+      const reader = { read: batchReader(whole, CHECKED_BYTES) }
+      const byAge = await checkRetention(reader, { ...deletion, keptBytes: 0 })
+      if (byAge.kind === 'justified' || limits.retentionBytes < 0) return byAge
+      return await checkRetention(reader, { ...deletion, keptBytes: await bytesFrom(partition, endOffset) })
+    }
+    const verdict = await check().catch(error => {
       this.#logger.warn('retention was not applied', { partition: name, error: messageOf(error) })
     })
-    if (verdict?.kind !== 'refused') {
-      this.#refused.delete(partition)
-      // Only a local segment shows when its records were written.
-      if (verdict && !isPartial) return endOffset
-      return verdict?.kind === 'justified' ? verdict.endOffset : undefined
-    }
-    this.#logger.error(verdict.reason, { partition: name })
-    if (!this.#refused.has(partition))
-      await this.#options.onRefused(topicId, { partition: index, reason: verdict.reason })
-    this.#refused.add(partition)
-    return undefined
+    if (verdict?.kind !== 'refused') return verdict ?? undefined
+    const { reason } = verdict
+    this.#logger.error(reason, { partition: name })
+    await this.#options.onRefused(topicId, { partition: index, reason, repeatMs: this.#options.intervalMs })
+    return verdict
   }
 }
 

@@ -59,8 +59,7 @@ async function raisedTo(
     clock: new ManualClock(NOW_MS),
     logger: silentLogger,
   }
-  const refused = await applyOwnRetention(options, new Set())
-  if (refused.size > 0) await applyOwnRetention(options, refused)
+  await applyOwnRetention(options)
   return raised
 }
 
@@ -80,11 +79,14 @@ test('a search without a result deletes only the records that were read and have
   deepEqual(await raisedTo([1000, -1, 2000], {}, { findsNothing: true }), [1])
 })
 
-test('the second check refuses a mistaken deletion, with one incident', async () => {
+test('the second check refuses a mistaken deletion, and reports that', async () => {
   const incidents: string[] = []
   deepEqual(await raisedTo([1000, 6000, 9000], {}, { mistakenEnd: 2, incidents }), [])
   equal(incidents.length, 1)
-  match(incidents[0] ?? '', /delete offsets 0 to 1, although they end with the timestamp 6000.* Nothing was deleted$/)
+  match(
+    incidents[0] ?? '',
+    /delete offsets 0 to 1, although their last record is from 1970-01-01T00:00:06.* Nothing was deleted\./,
+  )
 })
 
 test('nothing is deleted with unlimited retention, compaction alone, unknown configs or no timestamps', async () => {

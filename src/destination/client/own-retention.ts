@@ -3,7 +3,7 @@
  * and such a mirror does not follow the source's log start offset, so nothing else would delete its records.
  */
 import type { SourcePartitions } from '../../client/leader-requests.ts'
-import { CHECKED_BYTES, checkRetention } from '../../client/retention-check.ts'
+import { CHECKED_BYTES, checkRetention, type RetentionRefusal } from '../../client/retention-check.ts'
 import { mapBounded } from '../../core/bounded-work.ts'
 import { type Clock, repeat, type Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
@@ -20,8 +20,7 @@ export interface OwnRetentionOptions {
     readonly appender: Pick<Appender, 'open'>
   }
   readonly client: { readonly leaders: Pick<SourcePartitions, 'expiredBelow'> }
-  /** Records an incident of a mirror whose deletion the second check has refused. */
-  readonly onRefused: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
+  readonly onRefused: (topicId: Uuid, refusal: RetentionRefusal) => Promise<void>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -35,18 +34,11 @@ interface DuePartition {
   readonly retentionMs: number
 }
 
-export function startOwnRetention(options: OwnRetentionOptions): Timer {
-  let refused: ReadonlySet<string> = new Set()
-  return repeat(options.clock, CHECK_INTERVAL_MS, async () => {
-    refused = await applyOwnRetention(options, refused)
-  })
-}
+export const startOwnRetention = (options: OwnRetentionOptions): Timer =>
+  repeat(options.clock, CHECK_INTERVAL_MS, () => applyOwnRetention(options))
 
-/** Never rejects. Resolves to the partitions whose deletion was refused, which need no incident in the next call. */
-export async function applyOwnRetention(
-  options: OwnRetentionOptions,
-  refusedBefore: ReadonlySet<string>,
-): Promise<Set<string>> {
+/** Never rejects. */
+export async function applyOwnRetention(options: OwnRetentionOptions): Promise<void> {
   const { mirrors, intendedConfigs, destination, onRefused, clock, logger } = options
   const due = mirrors().flatMap(topic => {
     const intended = intendedConfigs(topic.topicId)
@@ -55,20 +47,15 @@ export async function applyOwnRetention(
     if (retentionMs < 0 || retentionMs >= clock.nowMs() || !configOf('cleanup.policy')?.includes('delete')) return []
     return Array.from({ length: topic.partitions }, (_, partition) => ({ topic, partition, retentionMs }))
   })
-  const refused = new Set<string>()
   await mapBounded(due, PARALLEL_MAX, async ({ topic, partition, retentionMs }) => {
     if (!destination.leads(topic.topicId, partition)) return
-    const key = `${topic.topicId}-${partition}`
     try {
       const reason = await deleteExpired(options, { topic, partition, retentionMs })
-      if (reason === undefined) return
-      if (!refusedBefore.has(key)) await onRefused(topic.topicId, { partition, reason })
-      refused.add(key)
+      if (reason !== undefined) await onRefused(topic.topicId, { partition, reason, repeatMs: CHECK_INTERVAL_MS })
     } catch (error) {
       logger.warn('retention was not applied', { topic: topic.name, partition, error: messageOf(error) })
     }
   })
-  return refused
 }
 
 /** Resolves to the reason if the second check refuses the deletion. */
@@ -88,12 +75,6 @@ async function deleteExpired(
     { startOffset, endOffset, limits: { retentionMs, retentionBytes: -1 }, nowMs, keptBytes: 0 },
   )
   if (verdict.kind === 'refused') return verdict.reason
-  if (verdict.kind === 'justified')
-    await log.raiseLogStart(verdict.endOffset, {
-      reason: 'retention_time',
-      endOffset,
-      largestTimestampMs: cutoffMs - 1,
-      cutoffMs,
-    })
+  if (verdict.kind === 'justified') await log.raiseLogStart(verdict.evidence.endOffset, verdict.evidence)
   return undefined
 }

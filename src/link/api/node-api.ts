@@ -32,6 +32,8 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly traffic?: ProduceTraffic | undefined
   /** Why the source refuses this link's forwarded batches, with the remedy. */
   readonly forwardingRefusal?: string | undefined
+  /** Why the mirror's own retention deletes nothing, with the remedy. */
+  readonly retentionRefusal?: string | undefined
   /** The log keeps records that the source has deleted, until the recovery point has advanced. */
   readonly trailsLogStart?: boolean | undefined
   /** The source's leader epoch at the last fetch response. The log had been validated against that leader. */

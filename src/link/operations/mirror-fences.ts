@@ -11,8 +11,11 @@ import { FenceKeeper } from './fence-keeper.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'changes' | 'destination' | 'admin' | 'topicConfigs' | 'incidents' | 'clock' | 'logger'
+  'desired' | 'changes' | 'runtime' | 'destination' | 'admin' | 'topicConfigs' | 'incidents' | 'clock' | 'logger'
 >
+
+/** A check of retention can wait this long for brokers. */
+const SLOW_CHECK_MS = 30_000
 
 export type MirrorLeadership =
   /** The state has not been replayed yet, or a repair is about to truncate the log. */
@@ -25,6 +28,8 @@ export type MirrorLeadership =
 export class MirrorFences extends FenceKeeper {
   readonly #context: Context
   readonly #isReplayed: () => boolean
+  /** By partition, until when a refusal of its retention is the same one. */
+  readonly #refusedUntilMs = new Map<string, number>()
 
   constructor(context: Context, isReplayed: () => boolean) {
     super(context)
@@ -101,16 +106,26 @@ export class MirrorFences extends FenceKeeper {
     await this.report(topicId, { kind: 'lost_replicas', reason: `partition ${partition}: ${reason}`, first: 'note' })
   }
 
-  /** Records that the second check has stopped a deletion by the mirror's own retention. */
+  /**
+   * The second check has stopped a deletion by the mirror's own retention. That is one incident, and lowers the health
+   * for as long as it repeats within `repeatMs`.
+   */
   async onRetentionRefused(
     topicId: Uuid,
-    { partition, reason }: { readonly partition: number; readonly reason: string },
+    { partition, reason, repeatMs }: { readonly partition: number; readonly reason: string; readonly repeatMs: number },
   ): Promise<void> {
-    await this.report(topicId, {
-      kind: 'retention_refused',
-      reason: `partition ${partition}: ${reason}`,
-      first: 'note',
-    })
+    const { desired, runtime, clock } = this.#context
+    const nowMs = clock.monotonicMs()
+    for (const [key, untilMs] of this.#refusedUntilMs) if (untilMs <= nowMs) this.#refusedUntilMs.delete(key)
+    const untilMs = nowMs + 2 * repeatMs + SLOW_CHECK_MS
+    for (const { linkId, mirrorTopic } of desired.mirrorsOfTopic(topicId)) {
+      const metrics = runtime(linkId)?.mirror(mirrorTopic)?.metrics[partition]
+      if (metrics) metrics.retentionRefusal = { untilMs, reason }
+    }
+    const key = `${topicId}-${partition}`
+    const incident = { kind: 'retention_refused', reason: `partition ${partition}: ${reason}`, first: 'note' } as const
+    if (!this.#refusedUntilMs.has(key)) await this.report(topicId, incident)
+    this.#refusedUntilMs.set(key, untilMs)
   }
 
   /** Records that foreign transaction markers follow the mirrored records. The caller truncates them afterwards. */

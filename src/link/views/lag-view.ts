@@ -99,6 +99,7 @@ export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView
       sinceHeldBackMs: _held,
       traffic: _traffic,
       forwardingRefusal: _refusal,
+      retentionRefusal: _retention,
       trailsLogStart: _trails,
       sourceLeaderEpoch: _epoch,
       recentWriters: _writers,

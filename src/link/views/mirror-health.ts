@@ -149,9 +149,10 @@ function* partitionFindings(
   }
   // A handover moves leaders and replicas on purpose.
   if (mirror.activity === 'changing') return
-  const { reasonKind, reason } = partition.report ?? {}
+  const { reasonKind, reason, retentionRefusal } = partition.report ?? {}
   if (reasonKind === 'loss' && reason) return yield ['NO_BROKER_IN_SYNC', reason]
   if (replicas) yield* replicaFindings(replicas, allMissing)
+  if (retentionRefusal !== undefined) yield ['RETENTION_REFUSED', retentionRefusal]
   if (mirror.activity !== 'following') return
   if (replicas?.leader?.kind === 'kafka') {
     const remedy =

@@ -6,7 +6,7 @@ import { offsets } from '../fakes/fetches.ts'
 import { ALL, assertLikeFullCopy, BROKERS, dated, LIMIT, Mirror, NODES } from '../fakes/tailed-mirror.ts'
 import type { FollowedPartition } from '../following/followed-partition.ts'
 import { MirrorWriter } from '../mirror-writer.ts'
-import { estimatedBytesAtRisk, tailRetentionEvidence } from './tail-retention.ts'
+import { bytesFrom, estimatedBytesAtRisk, expiredEnd } from './tail-retention.ts'
 
 for (const seed of [1, 3, 5])
   test(`after kills, new disks and truncations, a tail reads like a full copy (seed ${seed})`, async () => {
@@ -151,14 +151,48 @@ test("a mirror's own retention, and the data at risk, include the dropped record
   await mirror.append(100, dated)
   await mirror.settle()
   const { leader } = mirror
-  const from = (retentionMs: number, retentionBytes: number) =>
-    tailRetentionEvidence(leader, { retentionMs, retentionBytes }, 100).then(of => of?.endOffset ?? 0)
+  const from = (retentionMs: number, retentionBytes: number) => expiredEnd(leader, { retentionMs, retentionBytes }, 100)
   deepStrictEqual(
     [await from(90, -1), await from(-1, 60_000), await from(0, -1), await from(500, 1e6)],
     [10, 40, 100, 0],
   )
   const atRisk = (retentionMs: number) => estimatedBytesAtRisk(leader, { retentionMs, retentionBytes: -1 }, 100)
   deepStrictEqual([await atRisk(90), await atRisk(30), await atRisk(0)], [0, 50_000, 100_000])
+  await mirror.cluster.close()
+})
+
+test('the sizes of dropped segments do not outlast a time in which the topic is compacted', async () => {
+  const mirror = await Mirror.start()
+  await mirror.append(100, dated)
+  await mirror.settle()
+  const bySize = () => expiredEnd(mirror.leader, { retentionMs: -1, retentionBytes: 60_000 }, 100)
+  strictEqual(await bySize(), 40)
+  const nodes = [1001, 1002].map(id => mirror.replica(id))
+  for (const compacts of [true, false]) {
+    for (const replica of nodes) await replica.applySettings({ ...replica.settings, compacts })
+    await mirror.clock.advance(2000)
+  }
+  for (const { log } of nodes) strictEqual(log.tail.dropped.length, 1)
+  await mirror.cluster.kill(1001, 'machine')
+  await mirror.settle()
+  strictEqual(await bySize(), 0)
+  await assertLikeFullCopy(mirror)
+  await mirror.cluster.close()
+})
+
+test('the second check counts only the bytes that a broker still has', async () => {
+  const mirror = await Mirror.start()
+  await mirror.append(100, dated)
+  await mirror.settle()
+  const { log, whole, settings } = mirror.leader
+  // A cleaner has removed the dropped records from offset 50 on.
+  const read: typeof whole.read = request =>
+    whole.read({ ...request, maxBytes: 1, offset: request.offset < 50 ? request.offset : log.tail.startOffset })
+  const localBytes = (100 - log.tail.startOffset) * 1000
+  strictEqual(await bytesFrom({ log, settings, whole: { read } }, 40), 10_000 + localBytes)
+  // The next decision uses these sizes.
+  const endOffset = await expiredEnd(mirror.leader, { retentionMs: -1, retentionBytes: 60_000 }, 100)
+  strictEqual((50 - endOffset) * 1000 + localBytes, 60_000)
   await mirror.cluster.close()
 })
 
@@ -172,8 +206,7 @@ test('a search that a broker responds to without an offset deletes nothing, and 
   ok(leader.log.tail.startOffset > 250)
   for (const findsNothing of [() => true, (time: bigint) => time >= 0n, (time: bigint) => time > 5n && time <= 150n]) {
     cluster.findsNothing = findsNothing
-    const from = (retentionMs: number) =>
-      tailRetentionEvidence(leader, { retentionMs, retentionBytes: -1 }, 300).then(of => of?.endOffset ?? 0)
+    const from = (retentionMs: number) => expiredEnd(leader, { retentionMs, retentionBytes: -1 }, 300)
     deepStrictEqual([await from(604_800_000), await from(290), await from(150), await from(0)], [0, 10, 150, 300])
     const offsetAt = async (time: bigint) => (await leader.whole.offsetForTimestamp(time))?.offset
     deepStrictEqual(await Promise.all([0n, 10n, 150n, 299n, 300n].map(offsetAt)), [0, 10, 150, 299, undefined])

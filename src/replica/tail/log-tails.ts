@@ -8,6 +8,7 @@ import { ProducerEntry } from '../../log/producer-entry.ts'
 import type { TailStart } from '../../log/truncate-log.ts'
 import { isActiveBroker, isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import { isStorageFailure } from '../log-failure.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { BrokerReads } from './broker-reads.ts'
 import { FollowerRead, type FollowerReadParts } from './follower-read.ts'
@@ -204,7 +205,18 @@ export class LogTails {
       // Consumers of a paused mirror need the last stable offset too.
       else if (!replica.log.tail.knowsProducers) this.completeProducers(replica).catch(() => {})
     }
+    for (const replica of this.#options.hosted)
+      if (replica.settings.compacts && replica.log.tail.dropped.length > 1) this.#forgetSizes(replica)
     return this.limit.sweep()
+  }
+
+  /** The brokers shrink what this node has dropped. The sizes would stay wrong after a change of `cleanup.policy`. */
+  #forgetSizes(replica: TailedReplica): void {
+    replica.writes
+      .run(async () => (replica.unavailable ? undefined : await replica.log.tail.forgetSizes()))
+      .catch(error => {
+        if (!replica.unavailable && isStorageFailure(error)) this.#options.storageFailed(replica, error)
+      })
   }
 
   /**

@@ -1,7 +1,9 @@
 /** Retention for a log of which this node has only the tail, and so cannot judge the segments. */
 
-import type { RetentionEvidence } from '../../core/evidence.ts'
+import { CHECKED_BYTES, presentBytes } from '../../client/retention-check.ts'
 import { bytesAtRisk, type RetentionLimits } from '../../core/retention-limits.ts'
+import type { DroppedRange } from '../../log/dropped-ranges.ts'
+import { batchReader } from '../log-batches.ts'
 import type { LogTails } from './log-tails.ts'
 import type { TailedReplica } from './tailed-replica.ts'
 import type { LogReads } from './whole-log.ts'
@@ -9,30 +11,52 @@ import type { LogReads } from './whole-log.ts'
 type Replica = TailedReplica & { readonly whole: LogReads; readonly tails: LogTails | undefined }
 
 const SAMPLE_BYTES = 256 * 1024
+/** The dropped ranges that were compared with a broker's copy, with the bytes that it has. */
+const presentSizes = new WeakMap<DroppedRange, number>()
 
-/** What a mirror's own retention deletes. Without `nowMs`, only the size counts. */
-export async function tailRetentionEvidence(
+/**
+ * The offset below which a mirror's own retention wants to delete. It is no evidence: that comes from the second check.
+ * Without `nowMs`, only the size counts.
+ */
+export async function expiredEnd(
   replica: Replica,
   { retentionMs, retentionBytes }: RetentionLimits,
   nowMs: number | undefined,
-): Promise<RetentionEvidence | undefined> {
-  const { log, settings } = replica
+): Promise<number> {
+  const { log, settings, tails } = replica
   const cutoffMs = retentionMs >= 0 && nowMs !== undefined ? Math.floor(nowMs - retentionMs) : 0
-  const endOffset = cutoffMs > 0 ? await replica.tails?.wholeLogOf(replica).expiredBelow(BigInt(cutoffMs)) : undefined
-  const byAge: RetentionEvidence | undefined =
-    endOffset === undefined
-      ? undefined
-      : { reason: 'retention_time', endOffset, largestTimestampMs: cutoffMs - 1, cutoffMs }
-  // Compaction has shrunk the dropped ranges by an unknown amount, so their sizes are no evidence.
+  const byAge = cutoffMs > 0 && tails ? await tails.wholeLogOf(replica).expiredBelow(BigInt(cutoffMs)) : 0
+  // Compaction shrinks the dropped ranges by an unknown amount.
   if (retentionBytes < 0 || settings.compacts) return byAge
   let keptBytes = 0
-  const kept = log.tail.sizes.findLast(({ sizeBytes }) => {
-    keptBytes += sizeBytes
+  const kept = log.tail.sizes.findLast(range => {
+    keptBytes += presentSizes.get(range) ?? range.sizeBytes
     return keptBytes >= retentionBytes
   })
-  return kept && kept.baseOffset > (endOffset ?? 0)
-    ? { reason: 'retention_size', endOffset: kept.baseOffset, keptBytes, retentionBytes }
-    : byAge
+  return Math.max(byAge, kept?.baseOffset ?? 0)
+}
+
+/**
+ * The bytes from `offset` on. The recorded size of a dropped range counts only after a look at a broker's copy, because
+ * the topic may have been compacted while this node was down.
+ */
+export async function bytesFrom(
+  { log, whole, settings }: Pick<Replica, 'log' | 'settings'> & { readonly whole: Pick<LogReads, 'read'> },
+  offset: number,
+): Promise<number> {
+  if (log.tail.isPartial && settings.compacts) return 0
+  const { sizes, startOffset: tailOffset } = log.tail
+  const reader = { read: batchReader(whole, CHECKED_BYTES) }
+  let bytes = 0
+  for (const [index, part] of sizes.entries()) {
+    const { baseOffset: startOffset, sizeBytes } = part
+    if (startOffset < offset) continue
+    const range = { startOffset, endOffset: sizes[index + 1]?.baseOffset ?? tailOffset }
+    if (startOffset < tailOffset && !presentSizes.has(part))
+      presentSizes.set(part, await presentBytes(reader, range, sizeBytes))
+    bytes += presentSizes.get(part) ?? sizeBytes
+  }
+  return bytes
 }
 
 /** An estimate of what the brokers would delete with these limits. They delete only whole segments. */

@@ -53,6 +53,7 @@ const WORDS: Readonly<Record<string, string>> = {
   TOMBSTONES_AT_RISK: 'with tombstones at risk',
   VISIBLE_FILLERS: 'with visible fillers',
   TIME_SEARCH_FAILS: 'with failing searches by time',
+  RETENTION_REFUSED: 'with stopped retention',
   CONFIG_REFUSED: 'with a refused config',
   FENCE_NOT_REMOVABLE: 'with a fence that cannot be removed',
   TASK_FAILING: 'with a failing task',

@@ -6,6 +6,7 @@ import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:asse
 import { readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { runTool } from '../../support/child-process.ts'
 import { reportingVersion } from '../../support/clients/kcat.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -182,6 +183,26 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   deepStrictEqual(await stateOf(here, 'by-time'), await stateOf(there, 'by-time'))
   strictEqual((await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])).outcome, 'EQUAL')
   for (const topic of topics) await here.deleteTopic(topic)
+})
+
+test('retention by size does not count what the brokers have compacted away', { skip }, async () => {
+  const { there, here, replica } = fixture
+  const produce = (count: number, keys: number) =>
+    there.produce('shrunk', { generate: { count, keys, valueBytes: 1000, random: true, seed: ++seed }, batch: 10 })
+  await there.createTopic('shrunk', { configs: { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '86400000' } })
+  const eager = { 'segment.bytes': '1048576', 'min.compaction.lag.ms': '0', 'min.cleanable.dirty.ratio': '0.01' }
+  await own.mirror('shrunk', { ...eager, 'retention.bytes': '3000000' })
+  await produce(500, 500)
+  await produce(4000, 10)
+  await waitUntilInSync(sides(), 'shrunk')
+  for (const id of BROKERS) await eventually(async () => ok((await dumpLog(replica(id), 'shrunk')).length < 250))
+  await there.alterConfigs('shrunk', { 'cleanup.policy': 'delete' })
+  await eventually(async () => strictEqual((await here.describe('shrunk')).configs['cleanup.policy'], 'delete'))
+  // Retention checks twice a second.
+  await delay(2000)
+  deepStrictEqual(await stateOf(here, 'shrunk'), await stateOf(there, 'shrunk'))
+  strictEqual((await own.describe('shrunk')).health, 'HEALTHY')
+  await here.deleteTopic('shrunk')
 })
 
 // Followers pass an offset gap only with a batch. In release 0.4.0, a promote or failover waited for them for good.

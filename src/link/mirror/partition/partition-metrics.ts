@@ -57,6 +57,7 @@ export type PartitionProgress = Pick<
   | 'silentMs'
   | 'traffic'
   | 'forwardingRefusal'
+  | 'retentionRefusal'
 >
 
 /** A shorter transaction is routine. */
@@ -79,6 +80,8 @@ export class PartitionMetrics {
   stall: { readonly logEnd: number; readonly message: string } | undefined
   /** The source's last refusal of the link's writes, unless it has accepted one since. */
   refusal: { readonly atMs: number; readonly message: string } | undefined
+  /** Why the second check last stopped a deletion by the mirror's own retention. */
+  retentionRefusal: { readonly untilMs: number; readonly reason: string } | undefined
   /** The partition waits while it is compared with its source. */
   isAuditing = false
   /** The source offset that the comparison is reading. */
@@ -308,6 +311,7 @@ export class PartitionMetrics {
       reason: this.reason ?? null,
       reasonKind: this.#reasonKind(log),
       silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
+      ...(atMs < (this.retentionRefusal?.untilMs ?? -Infinity) && { retentionRefusal: this.retentionRefusal?.reason }),
       ...(this.traffic.isOn && {
         traffic: this.traffic.report(this.#isResponding ? lagMs : null, atMs),
         forwardingRefusal: this.refusal && atMs - this.refusal.atMs < REFUSAL_MS ? this.refusal.message : undefined,
