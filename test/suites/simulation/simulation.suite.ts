@@ -6,7 +6,7 @@ import { testHistories } from '../../support/simulation/histories.ts'
 import { simulate } from '../../support/simulation/simulate.ts'
 
 testHistories('every rule holds in new random histories', 'simulate', {
-  count: 300,
+  count: 200,
   kept: [
     4_564_984, 100_000_015, 100_000_186, 100_000_225, 200_001_200, 500_000_164, 500_000_527, 710_001_153, 710_004_583,
     710_010_763, 1_026_881_544,

@@ -119,6 +119,10 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   },
   'failover/migration': { without: /^joined: / },
   'failover/rehearsals': { tests: /a migration of everything/ },
+  'joined/forwarding': {
+    without:
+      /keeps an operator's under either fence|node 1002 dies|is stopped and started|is rolled back resumes|are compacted/,
+  },
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
   'joined/joined-damage': { tests: /^after a kill|restarts at once with an empty volume|id of a Kafka broker/ },
   'joined/joined-differential': { without: /random histories/ },
