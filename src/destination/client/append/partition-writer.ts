@@ -368,7 +368,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   /** A stop has no `sourceTimestamp`, because it must not need the source. */
   async #completeStart(offset: number, signal: Signal, sourceTimestamp = -1): Promise<void> {
-    const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), signal }
+    const config = (key: string) => this.#options.topics.config(this.#cursor.log.topicId, key)
+    const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), config, signal }
     await this.#filling(offset, () => this.#options.startFill.complete(this.#cursor, fill))
   }
 

@@ -38,6 +38,26 @@ test("fillers are older than the source's first record, so that no search by tim
   assert.equal(log.batches[0]?.header.maxTimestamp, BigInt((fixture.source[0]?.timestamp ?? 0) - 1))
 })
 
+const UNLIMITED = { 'message.timestamp.before.max.ms': '9223372036854775807' }
+
+for (const [name, configs, timestamps] of [
+  ['have the timestamp 0, but for the first, which keeps the segment from rolling', UNLIMITED, [-1n, 0n]],
+  ['all have the timestamp 0 if the segment can roll during the fill', { ...UNLIMITED, 'segment.ms': '2000' }, [0n]],
+  ['have no timestamp if the broker would reject an old one', { 'message.timestamp.before.max.ms': '3600000' }, [-1n]],
+  ['have no timestamp if the limit is unknown', {}, [-1n]],
+] as const)
+  test(`the fillers for an empty source ${name}`, async () => {
+    const fixture = new MirrorFixture()
+    const log = fixture.kafka.partition(0)
+    fixture.startOffset = 64
+    fixture.batchBytesMax = 1_000_000
+    fixture.configs = configs
+    fixture.kafka.faultOf = api => (api === 'DeleteRecords' && log.logEnd > 0 ? { kind: 'drop' } : undefined)
+    fixture.assign()
+    await fixture.until(() => log.logEnd === 64, 1)
+    assert.deepEqual([...new Set(log.batches.map(({ header }) => header.maxTimestamp))], timestamps)
+  })
+
 test('a long fill deletes its fillers as it goes, but keeps the batch from which a new replica learns the producer', async () => {
   const { fixture, log } = startingAt(1e9)
   const node = fixture.assign(fixture.addNode({ fillOffsetsPerSecond: 1e9 }))

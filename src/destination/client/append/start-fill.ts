@@ -15,6 +15,8 @@ export interface Fill {
    */
   readonly sourceTimestamp: number
   readonly batchBytesMax: number
+  /** The effective value of a topic config. */
+  readonly config: (key: string) => string | null | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -22,6 +24,24 @@ export interface Fill {
 const ROUND_OFFSETS = 16 * FILLER_RECORDS_MAX
 /** Fillers are deleted whenever there are this many, which take about 70 MB. */
 const UNDELETED_MAX = 48 * ROUND_OFFSETS
+/** A shorter `segment.ms` may pass between the creation of a partition and its fill. */
+const LASTING_SEGMENT_MS = 3_600_000
+
+/**
+ * The timestamp of the fillers, and whether the filler at offset 0 has none instead.
+ *
+ * Without the source's record, fillers get the timestamp 0. Kafka dates a segment without any timestamp by its file, so
+ * that segment would end every search for an earlier time once it has rolled. If the first batch had the timestamp 0,
+ * however, the first record would roll the segment, which would then end a search for the time 0.
+ */
+function datesOf({ sourceTimestamp, config }: Fill): { timestamp: number; isFirstUndated: boolean } {
+  if (sourceTimestamp >= 0) return { timestamp: sourceTimestamp - 1, isFirstUndated: false }
+  // Under a limit, the broker rejects the timestamp 0, and accepts a record without a timestamp.
+  const limits = ['before', 'difference'].flatMap(kind => config(`message.timestamp.${kind}.max.ms`) ?? [])
+  const isUnlimited = limits.length > 0 && limits.every(limit => Number(limit) >= Number.MAX_SAFE_INTEGER)
+  if (!isUnlimited) return { timestamp: -1, isFirstUndated: false }
+  return { timestamp: 0, isFirstUndated: Number(config('segment.ms') ?? Infinity) >= LASTING_SEGMENT_MS }
+}
 
 export class StartFill {
   readonly #pace: BrokerPace
@@ -53,14 +73,18 @@ export class StartFill {
     await cursor.facts.remove('startOffset')
   }
 
-  *#batches(from: number, to: number, { sourceTimestamp, batchBytesMax }: Fill): Generator<BatchWrite> {
-    const timestamp = Math.max(-1, sourceTimestamp - 1)
-    let count = FILLER_RECORDS_MAX
-    for (let baseOffset = from; baseOffset < to; baseOffset += count) {
-      while (count > 1 && (count > to - baseOffset || this.#template(count).length > batchBytesMax)) count /= 2
-      const bytes = withTimestamp(this.#template(count), timestamp)
-      yield { kind: 'batch', baseOffset, count, bytes, maxTimestamp: timestamp }
+  *#batches(from: number, to: number, fill: Fill): Generator<BatchWrite> {
+    const { timestamp, isFirstUndated } = datesOf(fill)
+    let baseOffset = from
+    if (baseOffset === 0 && isFirstUndated) yield this.#batch(baseOffset++, 1, -1)
+    for (let count = FILLER_RECORDS_MAX; baseOffset < to; baseOffset += count) {
+      while (count > 1 && (count > to - baseOffset || this.#template(count).length > fill.batchBytesMax)) count /= 2
+      yield this.#batch(baseOffset, count, timestamp)
     }
+  }
+
+  #batch(baseOffset: number, count: number, maxTimestamp: number): BatchWrite {
+    return { kind: 'batch', baseOffset, count, bytes: withTimestamp(this.#template(count), maxTimestamp), maxTimestamp }
   }
 
   #template(count: number): Buffer {

@@ -53,6 +53,8 @@ export class MirrorFixture {
   startOffset = 0
   policy: FillPolicy = { gaps: 'markers', tombstones: false }
   batchBytesMax = 200
+  /** Further topic configs. */
+  configs: Readonly<Record<string, string>> = {}
   /** The cleanup policy that the nodes see until they reload the configs. */
   stalePolicy: string | undefined
   /** The offsets in a fetch response. */
@@ -274,8 +276,10 @@ export class MirrorFixture {
         routes = current()
       },
       idAt: async () => this.topicId,
-      config: (_, key) =>
-        key === 'cleanup.policy' ? (this.stalePolicy ?? log.cleanupPolicy) : String(this.batchBytesMax),
+      config: (_, key) => {
+        if (key === 'cleanup.policy') return this.stalePolicy ?? log.cleanupPolicy
+        return key === 'max.message.bytes' ? String(this.batchBytesMax) : this.configs[key]
+      },
       reloadConfigs: async () => {
         this.stalePolicy = undefined
       },
