@@ -88,7 +88,8 @@ public final class HistoryStepCommand implements Command {
         String id = args.path("transactionalId").asText("");
         String codec = args.path("codec").asText("none");
         boolean isForwarded = args.path("isForwarded").asBoolean();
-        String name = id.isEmpty() ? args.get("bootstrap").asText() + codec : id;
+        // A forwarded batch waits for its mirror, and would hold up those of other topics.
+        String name = !id.isEmpty() ? id : args.get("bootstrap").asText() + (isForwarded ? args.get("topic").asText() : codec);
         boolean isNew = !producers.containsKey(name);
         var producer = producers.computeIfAbsent(name, key -> {
             Properties properties = Clients.properties(args, Map.of(
@@ -103,8 +104,8 @@ public final class HistoryStepCommand implements Command {
                 "max.in.flight.requests.per.connection", "1",
                 "transaction.timeout.ms", "900000"));
             if (!id.isEmpty()) properties.put("transactional.id", id);
-            // A mirror that lags must not hold up the other histories.
-            if (isForwarded) properties.putAll(Map.of("max.block.ms", "3000", "request.timeout.ms", "4000", "delivery.timeout.ms", "5000"));
+            // A mirror that is stuck must not hold up its round for long.
+            if (isForwarded) properties.putAll(Map.of("max.block.ms", "15000", "request.timeout.ms", "19000", "delivery.timeout.ms", "20000"));
             return new KafkaProducer<>(properties);
         });
         if (isNew && !id.isEmpty()) producer.initTransactions();

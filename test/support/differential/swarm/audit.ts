@@ -28,6 +28,9 @@ export async function readReplicas(site: Site, views: Views): Promise<Map<string
 
 export async function readEvents({ nodes: [node] }: Site, run: MirrorRun): Promise<void> {
   if (node) run.events = await eventually(() => MirrorLink.of(node, run.history.link.name).history(run.history.mirror))
+  // The second check has saved the records, but the first decision was wrong, or the incident is a false alarm.
+  const refusal = run.events.find(({ event }) => event === 'retention_refused')
+  if (refusal) run.report({ kind: 'refused', text: `${run.history.mirror}: ${refusal.reason}` })
 }
 
 /** Reports the violations to the runs, and returns what has yet to settle in each. */

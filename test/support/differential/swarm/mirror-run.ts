@@ -1,4 +1,5 @@
 /** One history of the swarm while it runs: its source topic, and what the oracle must remember of its mirror. */
+import { messageOf } from '../../../../src/core/errors.ts'
 import type { HistoryEntry } from '../../scenarios/mirror-link.ts'
 import type { Step } from '../history.ts'
 import { TopicRun } from '../topic-run.ts'
@@ -71,7 +72,7 @@ export class MirrorRun {
       else if (mayForward)
         await this.source.play([step]).then(
           () => this.forwardedCount++,
-          error => this.#log(`a forwarded write to ${this.history.mirror} failed: ${error.javaClass ?? error}`),
+          error => this.#log(`a forwarded write to ${this.history.mirror} failed: ${messageOf(error).split('\n', 1)}`),
         )
     }
   }

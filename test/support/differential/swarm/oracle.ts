@@ -62,7 +62,17 @@ export interface Evidence {
 }
 
 export interface Finding {
-  readonly kind: 'deleted' | 'missing' | 'foreign' | 'search' | 'stuck' | 'failover' | 'revived' | 'group' | 'verify'
+  readonly kind:
+    | 'deleted'
+    | 'missing'
+    | 'foreign'
+    | 'search'
+    | 'stuck'
+    | 'failover'
+    | 'revived'
+    | 'group'
+    | 'verify'
+    | 'refused'
   readonly text: string
 }
 
