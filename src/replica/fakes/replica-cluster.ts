@@ -67,6 +67,8 @@ export class ReplicaCluster {
   readonly unreachable = new Set<number>()
   /** Selects the searches by time that the brokers respond to without an offset, as Kafka can. */
   findsNothing = (_timestamp: bigint): boolean => false
+  /** The brokers search as if they had compacted the records before this time. */
+  compactedBefore = 0n
   /** Brokers whose client quota empties the responses to a node's fetches of dropped records. */
   readonly throttling = new Set<number>()
   /** While it is false, images lack the topic. A broker does not distrust the log of a topic that is created later. */
@@ -301,7 +303,11 @@ export class ReplicaCluster {
     return {
       fetch: (id, range) =>
         send(id, range.partition, async to => (this.throttling.has(id) ? THROTTLED : await to.fetch(id, range))),
-      findRecord: (id, lookup) => send(id, lookup.partition, to => to.findRecord(id, lookup)),
+      findRecord: (id, lookup) => {
+        const isCompacted = lookup.timestamp >= 0n && lookup.timestamp < this.compactedBefore
+        const timestamp = isCompacted ? this.compactedBefore : lookup.timestamp
+        return send(id, lookup.partition, to => to.findRecord(id, { ...lookup, timestamp }))
+      },
       endOfEpoch: (id, lookup) => send(id, lookup.partition, to => to.endOfEpoch(id, lookup)),
       producerStates: (id, topic, index) => send(id, index, to => to.producerStates(id, topic, index)),
     }

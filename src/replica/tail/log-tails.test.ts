@@ -213,3 +213,16 @@ test('a search that a broker responds to without an offset deletes nothing, and 
   }
   await cluster.close()
 })
+
+// The second check reads the tail, and would refuse the deletion with an incident.
+test('retention stops at an unexpired record of the tail that the brokers have compacted', async () => {
+  const mirror = await Mirror.start()
+  await mirror.append(300, dated)
+  await mirror.settle()
+  const { leader, cluster } = mirror
+  const { startOffset } = leader.log.tail
+  ok(startOffset < 299)
+  cluster.compactedBefore = 299n
+  strictEqual(await expiredEnd(leader, { retentionMs: 300 - startOffset, retentionBytes: -1 }, 300), startOffset)
+  await cluster.close()
+})

@@ -75,8 +75,11 @@ export class WholeLog implements LogReads {
   }
 
   /** The offset below which every record is older than `cutoff`. At most the high watermark. */
-  expiredBelow(cutoff: bigint): Promise<number> {
-    return expiredBelow(this.#below(this.#replica.highWatermark), cutoff)
+  async expiredBelow(cutoff: bigint): Promise<number> {
+    const { log, highWatermark } = this.#replica
+    // A tail is not compacted, so it can have an unexpired record that a broker's search passes.
+    const local = await log.offsetForTimestamp(cutoff)
+    return await expiredBelow(this.#below(Math.min(highWatermark, local?.offset ?? Infinity)), cutoff)
   }
 
   #below(endOffset: number): SearchedLog {
