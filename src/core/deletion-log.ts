@@ -15,6 +15,7 @@ const LINES_MAX: Readonly<Record<DeletionReason, number>> = {
   leader_log_start: ROUTINE,
   on_kafka_brokers: ROUTINE,
   fillers: ROUTINE,
+  brokers_log_start: PERIODIC,
   retention_time: PERIODIC,
   retention_size: PERIODIC,
   delete_records: PERIODIC,

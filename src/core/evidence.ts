@@ -30,6 +30,8 @@ export type StartEvidence =
   | RetentionEvidence
   | { readonly reason: 'source_log_start'; readonly sourceLogStart: number }
   | { readonly reason: 'leader_log_start'; readonly leaderLogStart: number }
+  /** The log start offset of each in-sync Kafka broker. */
+  | { readonly reason: 'brokers_log_start'; readonly brokerStarts: readonly number[] }
   | { readonly reason: 'delete_records'; readonly requestedOffset: number }
   /** The stored end of the fillers that a node in client mode has written to an empty log. */
   | { readonly reason: 'fillers'; readonly fillersEnd: number }
@@ -196,6 +198,8 @@ function highestStart(evidence: StartEvidence | DropEvidence): number | undefine
       return evidence.sourceLogStart
     case 'leader_log_start':
       return evidence.leaderLogStart
+    case 'brokers_log_start':
+      return Math.min(...evidence.brokerStarts)
     case 'delete_records':
       return evidence.requestedOffset
     case 'fillers':

@@ -1,6 +1,6 @@
 /** Reads from the in-sync Kafka brokers what this node has dropped. Followers serve such requests too (KIP-392). */
 
-import { BrokerError } from '../../client/broker-error.ts'
+import { BrokerError, hasErrorCode } from '../../client/broker-error.ts'
 import { explainEmptyFetch } from '../../client/empty-fetch.ts'
 import {
   DEBUGGING_REPLICA,
@@ -42,6 +42,8 @@ class Withheld extends Error {}
 export class BrokerReads {
   bytesTotal = 0
   errorsTotal = 0
+  /** The replicas for which a broker has refused an offset. LogTails removes them when it checks their log start. */
+  readonly outOfRange = new WeakSet<TailedReplica>()
   readonly #options: BrokerReadsOptions
   readonly #silentAtMs = new Map<number, number>()
   readonly #warning: LimitedWarning
@@ -92,9 +94,9 @@ export class BrokerReads {
   }
 
   /** ListOffsets for a timestamp, or for one of Kafka's special timestamps. */
-  find(replica: TailedReplica, timestamp: bigint): Promise<FoundRecord> {
+  find(replica: TailedReplica, timestamp: bigint, brokers?: readonly number[]): Promise<FoundRecord> {
     const lookup = { topic: replica.topic, partition: replica.index, timestamp, replicaId: DEBUGGING_REPLICA }
-    return this.#atAny(replica, undefined, (broker, signal) => this.#options.client.findRecord(broker, lookup, signal))
+    return this.#atAny(replica, brokers, (broker, signal) => this.#options.client.findRecord(broker, lookup, signal))
   }
 
   producers(replica: TailedReplica, brokers: readonly number[]): Promise<ProducerState[]> {
@@ -121,6 +123,7 @@ export class BrokerReads {
       } catch (error) {
         if (!(error instanceof BrokerError || error instanceof Withheld))
           this.#silentAtMs.set(broker, clock.monotonicMs())
+        if (hasErrorCode(error, ErrorCode.OFFSET_OUT_OF_RANGE)) this.outOfRange.add(replica)
         reason = `broker ${broker}: ${messageOf(error)}`
       } finally {
         timer.cancel()

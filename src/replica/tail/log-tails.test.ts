@@ -97,6 +97,24 @@ test('a read that no broker serves is an error that followers retry, and never a
   await mirror.cluster.close()
 })
 
+// Kafka followers apply retention themselves once the fence is gone, while a node leads for a retry window.
+test('the log start offset follows once all in-sync brokers have deleted dropped records', async () => {
+  const mirror = await Mirror.start()
+  await mirror.append(100, dated)
+  await mirror.settle()
+  const { leader } = mirror
+  const read = () => mirror.done(leader.whole.read({ offset: 0, maxOffset: 100, maxBytes: 1, minOneBatch: true }))
+  await mirror.replica(1).log.raiseLogStartOffset(30)
+  strictEqual((await read()).kind, 'batches')
+  await mirror.clock.advance(2000)
+  strictEqual(leader.log.logStartOffset, 0)
+  await mirror.replica(2).log.raiseLogStartOffset(20)
+  await rejects(read(), /OFFSET_OUT_OF_RANGE/)
+  await mirror.clock.advance(2000)
+  deepStrictEqual([leader.log.logStartOffset, (await read()).kind], [20, 'offset-out-of-range'])
+  await mirror.cluster.close()
+})
+
 test('a range is lost only once every broker has reported that it lacks it', async () => {
   const mirror = await Mirror.start()
   await mirror.append(100, dated)

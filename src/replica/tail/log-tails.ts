@@ -1,5 +1,5 @@
 /** Lets a joined node keep only the tail of each mirror log. Its replicas share one, if the node has a limit. */
-import type { ProducerState } from '../../client/partition-requests.ts'
+import { EARLIEST, type ProducerState } from '../../client/partition-requests.ts'
 import { ByteBudget } from '../../core/byte-budget.ts'
 import { repeat, sharedSleep, type Timer } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
@@ -10,6 +10,7 @@ import { isActiveBroker, isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { isStorageFailure } from '../log-failure.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { deleteBelow } from '../remove-records.ts'
 import { BrokerReads } from './broker-reads.ts'
 import { FollowerRead, type FollowerReadParts } from './follower-read.ts'
 import { LocalLimit, type LocalLimitOptions } from './local-limit.ts'
@@ -22,6 +23,7 @@ import { WholeLog } from './whole-log.ts'
 interface LedReplica extends TailedReplica {
   /** -1 for a follower that has not fetched in this leader epoch. */
   readonly followerEnds: ReadonlyMap<number, number>
+  logStartMoved(): void
 }
 
 interface MissingRange extends LostRange {
@@ -201,6 +203,8 @@ export class LogTails {
     }
     for (const replica of [...this.#options.led()]) {
       this.#readParts.tombstones.noteLogEnd(replica)
+      // The next read that fails asks for another attempt.
+      if (this.brokers.outOfRange.delete(replica)) this.#followBrokersStart(replica).catch(() => {})
       if (this.#hasMissedTruncation(replica)) this.#resign(replica)
       // Consumers of a paused mirror need the last stable offset too.
       else if (!replica.log.tail.knowsProducers) this.completeProducers(replica).catch(() => {})
@@ -208,6 +212,22 @@ export class LogTails {
     for (const replica of this.#options.hosted)
       if (replica.settings.compacts && replica.log.tail.dropped.length > 1) this.#forgetSizes(replica)
     return this.limit.sweep()
+  }
+
+  /**
+   * Without the write fence, as in a retry window, the brokers apply retention themselves. Consumers would retry the
+   * deleted offsets for as long as this node claims to have them.
+   */
+  async #followBrokersStart(replica: LedReplica): Promise<void> {
+    const { leaderEpoch } = replica.assignment
+    const startOf = async (id: number): Promise<number> => (await this.brokers.find(replica, EARLIEST, [id])).offset
+    const brokerStarts = await Promise.all(this.brokers.brokersOf(replica).map(startOf))
+    await replica.writes.run(async () => {
+      if (replica.unavailable || replica.assignment.leaderEpoch !== leaderEpoch) return
+      const offset = Math.min(...brokerStarts, replica.log.tail.startOffset, replica.highWatermark)
+      await deleteBelow(replica, offset, { reason: 'brokers_log_start', brokerStarts })
+      replica.logStartMoved()
+    })
   }
 
   /** The brokers shrink what this node has dropped. The sizes would stay wrong after a change of `cleanup.policy`. */
