@@ -19,7 +19,7 @@ import { KeylessRecords } from './keyless-records.ts'
 import { ReplicatedLog, stateOf } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
-import { searchableStart } from './time-search.ts'
+import { searchableStart, wouldRoll } from './time-search.ts'
 import { damageOf, isFatal, isRefused, LogDamaged, WriteRefused } from './write-failures.ts'
 import { MARKERS_MAX } from './write-requests.ts'
 import type {
@@ -201,8 +201,12 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
         await this.#prepare(supervisor)
         const { end } = this.#cursor
         if (end !== fromOffset) throw new Error(`the log ends at offset ${end}, not at ${fromOffset}`)
-        const writes = planWrites(batches, { fromOffset, nextOffset, batchBytesMax: this.#batchBytesMax() })
-        await this.#write(writes, supervisor).catch(error => this.#keyless.rethrow(error))
+        const isolatesFirst = end > 0 && this.state().isEmpty && wouldRoll(batches, key => this.#config(key))
+        const batchBytesMax = this.#batchBytesMax()
+        const writes = planWrites(batches, { fromOffset, nextOffset, batchBytesMax, isolatesFirst })
+        // The writes of one call can be merged.
+        for (const part of isolatesFirst ? [writes.slice(0, 1), writes.slice(1)] : [writes])
+          await this.#write(part, supervisor).catch(error => this.#keyless.rethrow(error))
       })
       return { kind: 'appended' }
     } catch (error) {
@@ -366,9 +370,13 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return offset < mirroredEnd ? offset : undefined
   }
 
+  #config(key: string): string | null | undefined {
+    return this.#options.topics.config(this.#cursor.log.topicId, key)
+  }
+
   /** A stop has no `sourceTimestamp`, because it must not need the source. */
   async #completeStart(offset: number, signal: Signal, sourceTimestamp = -1): Promise<void> {
-    const config = (key: string) => this.#options.topics.config(this.#cursor.log.topicId, key)
+    const config = (key: string) => this.#config(key)
     const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), config, signal }
     await this.#filling(offset, () => this.#options.startFill.complete(this.#cursor, fill))
   }

@@ -38,6 +38,21 @@ test("fillers are older than the source's first record, so that no search by tim
   assert.equal(log.batches[0]?.header.maxTimestamp, BigInt((fixture.source[0]?.timestamp ?? 0) - 1))
 })
 
+test('the first record joins the fillers by itself, if the records after it would roll their segment', async () => {
+  for (const [segmentMs, firstCount] of [
+    ['2000', 1],
+    ['604800000', 3],
+  ] as const) {
+    const fixture = new MirrorFixture()
+    const log = fixture.kafka.partition(0)
+    Object.assign(fixture, { startOffset: 70, batchBytesMax: 1_000_000, configs: { 'segment.ms': segmentMs } })
+    fixture.produce('orr')
+    await fixture.caughtUp(fixture.assign())
+    fixture.assertExact()
+    assert.equal(log.batches.find(({ header }) => header.baseOffset === 70)?.header.recordCount, firstCount)
+  }
+})
+
 const UNLIMITED = { 'message.timestamp.before.max.ms': '9223372036854775807' }
 
 for (const [name, configs, timestamps] of [

@@ -11,6 +11,8 @@ type Log = Pick<LeaderLog, 'atLeader' | 'read' | 'search' | 'refresh'>
 
 const WINDOW_BYTES = 1 << 20
 const PROBES = 8
+/** Kafka's default. */
+const SEGMENT_MS = 7 * 24 * 3_600_000
 /** Release 0.3.0 reused a filler batch, and its timestamp, for this long. */
 const FILLER_AGE_MS_MAX = 60_000
 
@@ -31,6 +33,17 @@ export async function searchableStart(log: Log, offset: number): Promise<number>
   const [batch] = await headersAt(log, newer, 1)
   // A record with a timestamp in the future must not keep the mirror from following its source.
   return batch && isControl(batch) ? newer : offset
+}
+
+/**
+ * True if the timestamps of these batches are far enough apart to roll a segment. The first record must then join the
+ * deleted fillers by itself. A segment of fillers alone would end earlier searches until the broker removes it.
+ */
+export function wouldRoll(batches: Buffer, config: (key: string) => string | null | undefined): boolean {
+  const headers = [...batchesIn(batches)].filter(({ recordCount }) => recordCount > 0)
+  const rollMs = Number(config('segment.ms') ?? SEGMENT_MS) - Number(config('segment.jitter.ms') ?? 0)
+  const [first] = headers
+  return first !== undefined && newestOf(headers) - Number(first.baseTimestamp) >= rollMs
 }
 
 /** True if the log may hold deleted markers or fillers that are newer than its records. */

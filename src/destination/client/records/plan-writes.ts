@@ -47,6 +47,8 @@ export interface PlanOptions {
   readonly batchBytesMax: number
   /** Re-encodes every batch with this codec. */
   readonly reencodesWith?: Compression | undefined
+  /** Gives the first record a batch of its own. */
+  readonly isolatesFirst?: boolean
 }
 
 /**
@@ -54,12 +56,13 @@ export interface PlanOptions {
  * and no gap follows a gap. Throws BatchError if records that must be re-encoded cannot be decoded.
  */
 export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[] {
-  const { fromOffset, batchBytesMax, reencodesWith } = options
+  const { fromOffset, batchBytesMax, reencodesWith, isolatesFirst } = options
   const all = [...batchesIn(batches)]
   assert(!all.some(isControl), 'markers are not mirrored')
   const headers = all.filter(header => header.recordCount > 0 && header.lastOffset >= fromOffset)
   const isUsable = (header: BatchHeader): boolean =>
     reencodesWith === undefined &&
+    !(isolatesFirst && header === headers[0]) &&
     header.recordCount === header.lastOffsetDelta + 1 &&
     header.baseOffset >= fromOffset &&
     !usesLogAppendTime(header) &&
@@ -81,13 +84,15 @@ export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[
 class Plan {
   readonly #writes: PlannedWrite[] = []
   readonly #batchBytesMax: number
+  #isolatesNext: boolean
   /** The offset after the last write. */
   #end: number
   #run: RawRecord[] = []
   #runBytes = HEADER_BYTES
   #compression: Compression = 'none'
 
-  constructor({ fromOffset, batchBytesMax }: PlanOptions) {
+  constructor({ fromOffset, batchBytesMax, isolatesFirst = false }: PlanOptions) {
+    this.#isolatesNext = isolatesFirst
     this.#end = fromOffset
     this.#batchBytesMax = batchBytesMax
   }
@@ -107,6 +112,8 @@ class Plan {
     this.#run.push(record)
     this.#runBytes += bytes
     if (this.#compression === 'none') this.#compression = compression
+    if (this.#isolatesNext) this.#closeRun()
+    this.#isolatesNext = false
   }
 
   endAt(offset: number): PlannedWrite[] {
