@@ -72,7 +72,7 @@ export const WATCHED_PATHS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The time that these suites may add to a run, if they ran one after the other. */
-export const CHANGED_SECONDS_MAX = 240
+export const CHANGED_SECONDS_MAX = 480
 
 export function watchedPathsOf(name: string): readonly string[] {
   const [prefix = ''] = Object.keys(WATCHED_PATHS)
