@@ -6,6 +6,7 @@ import { coordinatorMetrics } from '../../src/node/coordinator-metrics.ts'
 import { deletionMetrics } from '../../src/node/deletion-metrics.ts'
 import { clientMetrics } from '../../src/node/joined/joined-broker.ts'
 import { membershipMetrics } from '../../src/node/joined/membership-metrics.ts'
+import { tailMetrics } from '../../src/node/joined/open-tails.ts'
 import { placementMetrics } from '../../src/node/joined/placement-metrics.ts'
 import { cleanerMetrics } from '../../src/node/log-cleaning.ts'
 import { nodeMetrics } from '../../src/node/node-metrics.ts'
@@ -59,6 +60,7 @@ export async function metricFamilies(): Promise<MetricFamily[]> {
       disk: { problem: undefined, space: undefined, errorsTotal: 0 },
       replicas: { problems: () => [], damagedTotal: 0 },
     }),
+    tailMetrics({ tails: undefined }, { localBytesMax: undefined }),
     deletionMetrics({ offsetsTotal: new Map([['', 0]]) }),
     quotaMetrics({ metrics: () => ({ requests: 0, ms: 0 }) }),
     clientMetrics(() => ({ redirected: 0, served: 0, forwarded: 0 })),

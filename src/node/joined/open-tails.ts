@@ -37,7 +37,10 @@ export async function openTailPeers(
   }
 }
 
-export function tailMetrics({ tails }: Pick<ReplicaSet, 'tails'>, { localBytesMax }: NodeSettings): MetricsSource {
+export function tailMetrics(
+  { tails }: Pick<ReplicaSet, 'tails'>,
+  { localBytesMax }: Pick<NodeSettings, 'localBytesMax'>,
+): MetricsSource {
   return sampledMetrics(({ gauge, counter }) => {
     gauge('local_log_limit_bytes', 'lockstep.log.local.max.bytes, or 0 if it is not set').set(localBytesMax ?? 0)
     gauge('local_log_bytes', 'Size of the logs that count against that limit').set(tails?.limit.usedBytes ?? 0)
