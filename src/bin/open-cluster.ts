@@ -1,7 +1,7 @@
 /** Connects the commands that need no node to a Kafka cluster. */
 import { UsageError } from '../cli/usage-error.ts'
 import { messageOf } from '../core/errors.ts'
-import { HostCluster } from '../kill-switch/host-cluster.ts'
+import { HostCluster } from '../host-cluster/host-cluster.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 
 export interface ClusterOptions {

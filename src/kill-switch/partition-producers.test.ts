@@ -3,8 +3,8 @@ import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { BrokerClient } from '../client/broker-client.ts'
 import type { Connections } from '../client/shared-requests.ts'
+import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
 import { ErrorCode } from '../protocol/errors.ts'
-import type { HostCluster, HostTopic } from './host-cluster.ts'
 import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
 
 /** Broker 1 leads partition 0, and partition 1 is offline. */

@@ -1,6 +1,6 @@
 /** The producer state that partition leaders hold (DescribeProducers), for the kill switch. */
 import type { ProducerState } from '../client/partition-requests.ts'
-import { checkCall, type HostCluster, type HostTopic } from './host-cluster.ts'
+import { checkCall, type HostCluster, type HostTopic } from '../host-cluster/host-cluster.ts'
 
 export interface PartitionProducer extends ProducerState {
   readonly topic: string

@@ -6,6 +6,7 @@
  */
 import { partitionForKey } from '../coordinator/runtime/key-partition.ts'
 import { messageOf } from '../core/errors.ts'
+import { checkResult, type HostCluster, type HostTopic } from '../host-cluster/host-cluster.ts'
 import type { DesiredState } from '../link/state/desired-state.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import { isControl } from '../protocol/batches/batch-header.ts'
@@ -14,7 +15,6 @@ import { isForwardedProducerId } from '../protocol/batches/forwarded-producer-id
 import { InitProducerIdApi } from '../protocol/messages/22-init-producer-id.ts'
 import { DescribeTransactionsApi } from '../protocol/messages/65-describe-transactions.ts'
 import { ListTransactionsApi } from '../protocol/messages/66-list-transactions.ts'
-import { checkResult, type HostCluster, type HostTopic } from './host-cluster.ts'
 import { describeProducers, type PartitionProducer } from './partition-producers.ts'
 import { hasFenceLimit } from './topic-plan.ts'
 

@@ -1,11 +1,11 @@
 /** Estimates how much data the retention that the kill switch restores will delete, from the Kafka brokers alone. */
 import { bytesAtRisk, type RetentionLimits, retentionLimits } from '../core/retention-limits.ts'
+import { checkResult, type HostCluster } from '../host-cluster/host-cluster.ts'
 import type { OffsetSpec } from '../link/ports/index.ts'
 import { effectiveTopicConfig } from '../metadata/config-resolution.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import { topicConfigs } from '../metadata/topic-configs.ts'
 import { DescribeLogDirsApi } from '../protocol/messages/35-describe-log-dirs.ts'
-import { checkResult, type HostCluster } from './host-cluster.ts'
 import type { TopicPlan } from './topic-plan.ts'
 
 /** `configs` are the topic's effective configs with the fence. Rejects if a broker cannot be queried. */

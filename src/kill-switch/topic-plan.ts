@@ -1,12 +1,12 @@
 /** Decides what the kill switch does to one topic. Pure. */
 import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../destination/joined/fence-values.ts'
 import { parsePlan } from '../destination/joined/hand-over-plan.ts'
+import type { HostTopic } from '../host-cluster/host-cluster.ts'
 import type { FenceAcl } from '../link/ports/index.ts'
 import { type FenceProgress, isFenced } from '../link/state/fenced-mirror.ts'
 import type { MirrorRecord } from '../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../link/state/records/mirror-topic-state.ts'
 import { type AclEntry, aclKey } from '../metadata/acl.ts'
-import type { HostTopic } from './host-cluster.ts'
 
 export interface TopicFacts {
   readonly topic: HostTopic

@@ -2,8 +2,8 @@
 import { clientStateTopicName } from '../destination/client/members/names.ts'
 import { readState } from '../destination/client/members/read-state.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
-import type { HostCluster, HostTopic } from '../kill-switch/host-cluster.ts'
-import { fetchLinkState } from '../kill-switch/link-state.ts'
+import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
+import { fetchLinkState } from '../host-cluster/link-state.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { decodeStateRecord } from '../link/state/records/record-codec.ts'
 

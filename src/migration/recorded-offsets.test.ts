@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '../core/uuid.ts'
-import type { HostCluster } from '../kill-switch/host-cluster.ts'
+import type { HostCluster } from '../host-cluster/host-cluster.ts'
 import { commitOffsets, parseRecordedOffsets, type RecordedOffsets, recordOffsets } from './recorded-offsets.ts'
 
 /** Has no groups, and the topic `orders` with one partition that starts and ends at offset 5. */

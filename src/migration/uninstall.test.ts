@@ -2,7 +2,7 @@
 import { deepEqual, doesNotThrow, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Uuid } from '../core/uuid.ts'
-import type { HostCluster } from '../kill-switch/host-cluster.ts'
+import type { HostCluster } from '../host-cluster/host-cluster.ts'
 import type { StateRecord } from '../link/ports/index.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { versioned } from '../link/state/records/keyed-record.ts'

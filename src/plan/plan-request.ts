@@ -1,5 +1,5 @@
 /** What `lockstep plan` is asked for. */
-import type { HostCluster } from '../kill-switch/host-cluster.ts'
+import type { HostCluster } from '../host-cluster/host-cluster.ts'
 
 export const purposes = ['migration', 'disaster-recovery'] as const
 export const modes = ['client', 'joined', 'standalone'] as const

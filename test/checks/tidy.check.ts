@@ -31,6 +31,7 @@ const LAYERS: Record<string, readonly string[]> = {
   'mirror-maker': ['core', 'client/properties', 'link/config'],
   cli: ['core', 'admin', 'mirror-maker', 'protocol/batches', 'rest/schemas'],
   demo: ['core', 'protocol', 'network', 'client', 'admin', 'rest/schemas'],
+  'host-cluster': ['core', 'protocol', 'network', 'client', 'link', 'destination'],
   'kill-switch': [
     'core',
     'protocol',
@@ -40,8 +41,9 @@ const LAYERS: Record<string, readonly string[]> = {
     'coordinator/runtime/key-partition.ts',
     'link',
     'destination',
+    'host-cluster',
   ],
-  migration: ['core', 'protocol', 'client', 'metadata', 'link', 'destination', 'kill-switch'],
+  migration: ['core', 'protocol', 'client', 'metadata', 'link', 'destination', 'host-cluster'],
   plan: [
     'core',
     'protocol',
@@ -50,7 +52,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'link',
     'source',
     'destination/client',
-    'kill-switch/host-cluster.ts',
+    'host-cluster',
     'node/client',
   ],
   ui: ['core/listed.ts', 'core/mirror-actions.ts', 'rest/schemas'],
@@ -71,7 +73,6 @@ const LAYERS: Record<string, readonly string[]> = {
     'tunnel',
     'destination',
     'rest',
-    'kill-switch/host-cluster.ts',
   ],
   bin: [
     'core',
@@ -79,6 +80,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'cli',
     'admin',
     'demo',
+    'host-cluster',
     'kill-switch',
     'migration',
     'plan',

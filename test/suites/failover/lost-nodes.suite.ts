@@ -6,7 +6,7 @@ import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/st
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { HostCluster } from '../../../src/kill-switch/host-cluster.ts'
+import { HostCluster } from '../../../src/host-cluster/host-cluster.ts'
 import { planKillSwitch, runKillSwitch } from '../../../src/kill-switch/kill-switch.ts'
 import type { KillSwitchData } from '../../../src/kill-switch/report-data.ts'
 import type { ToolResult } from '../../support/child-process.ts'

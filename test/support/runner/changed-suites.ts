@@ -38,6 +38,7 @@ export const WATCHED_PATHS: Readonly<Record<string, readonly string[]>> = {
     'src/link/operations/cutover/',
     'src/link/operations/stop/',
     'src/link/tasks/promotion/',
+    'src/host-cluster/',
     'src/kill-switch/',
     'src/migration/',
   ],

@@ -1,7 +1,7 @@
 // Links with passwords and mirrors in every stable state, as an operator would have them before an upgrade.
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { type Admin, Partitioners, type Producer } from 'kafkajs'
-import { HostCluster } from '../../../src/kill-switch/host-cluster.ts'
+import { HostCluster } from '../../../src/host-cluster/host-cluster.ts'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
 import { OffsetCommitApi } from '../../../src/protocol/messages/08-offset-commit.ts'

@@ -1,4 +1,4 @@
-/** Reads `__lockstep_state` from a Kafka broker, for the kill switch. */
+/** Reads `__lockstep_state` from a Kafka broker, for the commands that need no node. */
 import { stateTopicName } from '../destination/state-topic.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { decodeStateRecord } from '../link/state/records/record-codec.ts'

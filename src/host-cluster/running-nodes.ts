@@ -1,4 +1,4 @@
-/** The kill switch's precondition: no Lockstep node is running. A running node would restore the write fence. */
+/** Checks that no Lockstep node is running. A running node would undo the work of the kill switch or `uninstall`. */
 import { messageOf } from '../core/errors.ts'
 import { clientStateTopicName } from '../destination/client/members/names.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
