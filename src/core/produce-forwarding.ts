@@ -64,7 +64,13 @@ export interface ForwardedBatch {
 }
 
 export type ForwardResult =
-  | { readonly kind: 'written'; readonly baseOffset: number; readonly logAppendTimeMs: bigint }
+  | {
+      readonly kind: 'written'
+      readonly baseOffset: number
+      readonly logAppendTimeMs: bigint
+      /** -1 if the source has not reported it. */
+      readonly logStartOffset: number
+    }
   /** The source's error response. */
   | {
       readonly kind: 'rejected'

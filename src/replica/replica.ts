@@ -193,7 +193,9 @@ export abstract class Replica {
    * receives a log start offset above the high watermark.
    */
   protected clampHighWatermark(): void {
-    this.#highWatermark = this.#withinLog(this.#highWatermark)
+    const offset = this.#withinLog(this.#highWatermark)
+    // A log that restarts at a higher offset has passed the offsets for which requests wait.
+    if (!this.raiseHighWatermark(offset)) this.#highWatermark = offset
   }
 
   protected changed(): void {

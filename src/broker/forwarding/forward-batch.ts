@@ -57,8 +57,11 @@ export async function outcomeOfFlight(flight: Flight, sent: Promise<ForwardResul
   if (result.kind !== 'written' && result.kind !== 'rejected') return uncertain(result.message)
   if (result.kind === 'rejected') return await rejection(flight, result)
   const { baseOffset, logAppendTimeMs } = result
+  const endOffset = baseOffset + header.recordCount
+  // The source recognizes the retry of a batch that its retention has deleted, and that the mirror has skipped.
+  const isDeleted = result.logStartOffset >= endOffset
   // The mirror has other records at an offset that the source has issued twice.
-  if (baseOffset < endBefore && (producerEnd(flight) ?? -1) < baseOffset + header.recordCount)
+  if (baseOffset < endBefore && !isDeleted && (producerEnd(flight) ?? -1) < endOffset)
     return uncertain(`The source has lost records that the mirror ${partition.name} has.`)
   return await acknowledgment(flight, { baseOffset, logAppendTimeMs })
 }
@@ -132,7 +135,9 @@ async function unlessOutOfOrder(flight: Flight): Promise<AppendOutcome | undefin
 function producerEnd({ partition, header }: Flight): number | undefined {
   const entry = hasProducerId(header) ? partition.log.producer(header.producerId) : undefined
   const last = entry?.producerEpoch === header.producerEpoch ? entry.lastBatch : undefined
-  return last && !isSequenceAfter(header.baseSequence, last.lastSequence) ? last.lastOffset + 1 : undefined
+  if (!last || isSequenceAfter(header.baseSequence, last.lastSequence)) return undefined
+  // A Kafka broker reports no offsets for the producers below a tail.
+  return last.lastOffset < 0 ? partition.log.tail.startOffset : last.lastOffset + 1
 }
 
 /** Undefined once a failover can no longer lose the records below `endOffset`. */

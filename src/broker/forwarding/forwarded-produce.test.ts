@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '../../core/clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
+import { ProducerEntry } from '../../log/producer-entry.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { type BatchInput, buildBatch } from '../../protocol/batches/build-batch.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
@@ -265,6 +266,62 @@ test('an offset at which the mirror has another record acknowledges nothing', as
   const seen = responses(fixture.connect()({ orders: plain(1) }))
   await fixture.run()
   deepEqual(seen, ['REQUEST_TIMED_OUT'])
+})
+
+/** The source's retention deletes all its records before the mirror has fetched them. */
+async function overtake(fixture: ForwardingFixture): Promise<void> {
+  const source = fixture.source.partition('orders')
+  const { logEndOffset } = source.log
+  const evidence = { reason: 'source_log_start', sourceLogStart: logEndOffset } as const
+  await new MirrorWriter(source, fixture.source.replicas).raiseLogStart(logEndOffset, evidence)
+  await new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas).startAt(logEndOffset)
+  await fixture.advance(0)
+}
+
+test("a batch that the source's retention deletes before it is mirrored is acknowledged", async () => {
+  const fixture = await ForwardingFixture.start()
+  const seen = responses(fixture.connect()({ orders: sequenced(0) }))
+  await fixture.advance(100)
+  await overtake(fixture)
+  deepEqual(seen, [0])
+})
+
+test('so is its retry, although the mirror has never seen the producer', async () => {
+  const fixture = await ForwardingFixture.start()
+  const send = fixture.connect()
+  const first = responses(send({ orders: sequenced(0) }, { timeoutMs: 1000 }))
+  await fixture.advance(100)
+  await fixture.advance(1000)
+  await overtake(fixture)
+  const later = responses(send({ orders: sequenced(0) }), send({ orders: sequenced(1) }))
+  await fixture.run()
+  deepEqual([first, later], [['REQUEST_TIMED_OUT'], [0, 1]])
+})
+
+test('a mirror that starts above the end of its source acknowledges nothing', async () => {
+  const fixture = await ForwardingFixture.start()
+  await new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas).startAt(5)
+  const seen = responses(fixture.connect()({ orders: sequenced(0) }))
+  await fixture.advance(100)
+  deepEqual(seen, ['REQUEST_TIMED_OUT'])
+})
+
+// DescribeProducers returns a producer's last sequence number, but no offset.
+test('a node that has its producers from a Kafka broker acknowledges a retry with its offset', async () => {
+  const fixture = await ForwardingFixture.start()
+  const send = fixture.connect()
+  const records = Array.from({ length: 2 }, () => ({ timestamp: NOW, key: null, value: null }))
+  const first = responses(send({ orders: sequenced(0, { records }) }, { timeoutMs: 1000 }))
+  await fixture.advance(100)
+  await fixture.advance(1000)
+  const partition = fixture.node.partition('orders')
+  await new MirrorWriter(partition, fixture.node.replicas).startAt(2)
+  const batches = [{ lastSequence: 1, lastOffset: -1, offsetDelta: 0, timestampHigh: 0, timestampLow: 0 }]
+  const producer = new ProducerEntry(forwardedProducerId(fixture.topicId, 7n) ?? -1n)
+  partition.log.tail.addProducers([Object.assign(producer, { producerEpoch: 0, batches })])
+  const retried = responses(send({ orders: sequenced(0, { records }) }))
+  await fixture.advance(100)
+  deepEqual([first, retried], [['REQUEST_TIMED_OUT'], [0]])
 })
 
 test('a lagging mirror refuses acks=all before the source gets another copy', async () => {

@@ -86,7 +86,7 @@ test("the source's denial makes the mirror unhealthy until a batch is accepted, 
     reasons()[0]?.message ?? '',
     /^forwarded records fail, .*Grant it WRITE at the source, or remove a DENY ACL.*grant$/,
   )
-  deepEqual(await sendWith({ kind: 'written', baseOffset: 0, logAppendTimeMs: -1n }), [])
+  deepEqual(await sendWith({ kind: 'written', baseOffset: 0, logAppendTimeMs: -1n, logStartOffset: -1 }), [])
   await sendWith(denial)
   const isRefused = () => reasons().some(({ code }) => code === 'FORWARDING_REFUSED')
   await fixture.clock.advance(299_000)
@@ -104,7 +104,7 @@ test('a drain waits for the batches in flight, but not forever', async () => {
   const late = rejects(engine.forwarding.drain(topicId), /has not responded to 1 forwarded batch/)
   await fixture.clock.advance(10_000)
   await late
-  response.resolve({ kind: 'written', baseOffset: 0, logAppendTimeMs: -1n })
+  response.resolve({ kind: 'written', baseOffset: 0, logAppendTimeMs: -1n, logStartOffset: -1 })
   await engine.forwarding.drain(topicId)
   await engine.stop()
 })

@@ -81,7 +81,7 @@ class Simulation {
     const sentMs = this.clock.monotonicMs()
     const result = this.#roundTrip((): ForwardResult => {
       if (this.isRejected()) return { kind: 'rejected', errorCode: 10, message: '', recordErrors: [] }
-      return { kind: 'written', baseOffset: this.write(count), logAppendTimeMs: -1n }
+      return { kind: 'written', baseOffset: this.write(count), logAppendTimeMs: -1n, logStartOffset: -1 }
     })
     const connection = { versionFor: () => 17, send: (_: unknown, request: Request) => this.#serve(request) } as never
     const batches = [{ topic: 'orders', partition: 0, records: batchOf(count), result }]

@@ -60,9 +60,9 @@ export async function exchangeBatches(
 }
 
 function resultOf(response: ProduceResponse['responses'][number]['partitionResponses'][number]): ForwardResult {
-  const { baseOffset, logAppendTimeMs } = response
+  const { baseOffset, logAppendTimeMs, logStartOffset } = response
   if (response.errorCode === ErrorCode.NONE && baseOffset >= 0n)
-    return { kind: 'written', baseOffset: Number(baseOffset), logAppendTimeMs }
+    return { kind: 'written', baseOffset: Number(baseOffset), logAppendTimeMs, logStartOffset: Number(logStartOffset) }
   // A broker that no longer knows the offset of a duplicate may also report success.
   const errorCode = response.errorCode === ErrorCode.NONE ? ErrorCode.DUPLICATE_SEQUENCE_NUMBER : response.errorCode
   return {

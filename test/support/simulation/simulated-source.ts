@@ -145,7 +145,7 @@ class SimulatedSourceCluster implements SourceCluster {
       model.wake()
       await travel()
       if (process.random() < faults.lostResponseRate) return { kind: 'unknown', message: 'simulated: no response' }
-      return { kind: 'written', baseOffset, logAppendTimeMs: -1n }
+      return { kind: 'written', baseOffset, logAppendTimeMs: -1n, logStartOffset: -1 }
     },
   }
 
