@@ -14,15 +14,14 @@ import type {
 } from '../../metadata/cluster-commands.ts'
 import type { ApiError } from '../../metadata/controller-port.ts'
 import { explained } from '../../metadata/missing-permission.ts'
-import { CLUSTER_METADATA_TOPIC } from '../../metadata/topic-names.ts'
-import { ErrorCode, errorName } from '../../protocol/errors.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
 import { ElectLeadersApi } from '../../protocol/messages/43-elect-leaders.ts'
 import { AlterPartitionReassignmentsApi } from '../../protocol/messages/45-alter-partition-reassignments.ts'
 import { DescribeQuorumApi, type DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts'
 import { UpdateFeaturesApi } from '../../protocol/messages/57-update-features.ts'
 import { UnregisterBrokerApi } from '../../protocol/messages/64-unregister-broker.ts'
+import { QUORUM_OPTIONS, QUORUM_REQUEST, quorumIn } from './describe-quorum.ts'
 import { COMMAND_MS, type Forwarding } from './forwarded-commands.ts'
-import { joinedError } from './joined-errors.ts'
 
 const ELECTION: Readonly<Record<ElectionType, number>> = { preferred: 0, unclean: 1 }
 const UPGRADE: Readonly<Record<UpgradeType, number>> = {
@@ -114,21 +113,7 @@ export class JoinedClusterCommands implements ClusterCommands {
   }
 
   async describeQuorum(): Promise<QuorumDescription> {
-    const result = await this.#forwarding.query(
-      DescribeQuorumApi,
-      { topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },
-      // An inactive controller says so like every follower.
-      {
-        codes: response => codesOfQuorum(response).map(code => (code === NOT_LEADER ? NOT_CONTROLLER : code)),
-        repeatable: true,
-      },
-    )
-    const partition = result.topics[0]?.partitions[0]
-    const refused = codesOfQuorum(result).find(code => code !== ErrorCode.NONE)
-    if (partition === undefined || refused !== undefined) {
-      const error = errorName(refused ?? ErrorCode.UNKNOWN_SERVER_ERROR)
-      throw joinedError('CONTROLLER_REFUSED', { address: 'the active controller', api: 'DescribeQuorum', error })
-    }
+    const partition = quorumIn(await this.#forwarding.query(DescribeQuorumApi, QUORUM_REQUEST, QUORUM_OPTIONS))
     return {
       leaderId: partition.leaderId,
       leaderEpoch: partition.leaderEpoch,
@@ -141,14 +126,6 @@ export class JoinedClusterCommands implements ClusterCommands {
 
 /** What these commands need, each on the cluster. */
 const ALTER = { operation: 'ALTER', resource: 'CLUSTER' } as const
-
-const NOT_LEADER: number = ErrorCode.NOT_LEADER_OR_FOLLOWER
-const NOT_CONTROLLER: number = ErrorCode.NOT_CONTROLLER
-
-const codesOfQuorum = ({ errorCode, topics }: DescribeQuorumResponse): number[] => [
-  errorCode,
-  ...topics.flatMap(({ partitions }) => partitions.map(partition => partition.errorCode)),
-]
 
 const replicaOf = ({ replicaId: id, replicaDirectoryId: directoryId, logEndOffset }: DescribedReplica) => ({
   id,

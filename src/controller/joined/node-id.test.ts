@@ -1,10 +1,12 @@
 /** Which ids a node may take. The suite `joined/joined-damage` tries those of a real broker. */
-import { match, strictEqual } from 'node:assert/strict'
+import { match, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { LOCKSTEP_LISTENER } from '../../metadata/lockstep-nodes.ts'
 import { emptyImage, type MetadataImage } from '../../metadata/metadata-image.ts'
-import { nodeIdProblem } from './node-id.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
+import type { ControllerRequests } from './controller-requests.ts'
+import { nodeIdProblem, voterProblem } from './node-id.ts'
 
 const DIRECTORY = randomUuid()
 
@@ -46,4 +48,21 @@ test('an unregistered node returns with its disk, or with an empty one if it was
   strictEqual(problemWith({ orders: [[1, 1001]] }, DIRECTORY), '')
   strictEqual(problemWith({ mirror: [[1002, 1001, 1]], __lockstep_state: [[1002, 1001, 1, 2]] }), '')
   strictEqual(problemWith({ mirror: [[1001, 1]], __lockstep_state: [[1002, 1, 2, 1001]] }), '')
+})
+
+test('an id is not accepted while the voters are unknown', async () => {
+  const problemOf = (nodeId: number, send: () => Promise<object>) =>
+    voterProblem({ send } as unknown as ControllerRequests, nodeId)
+  const quorum = (errorCode: number, currentVoters: object[]) => async () => ({
+    response: { errorCode: ErrorCode.NONE, topics: [{ partitions: [{ errorCode, currentVoters }] }] },
+  })
+  strictEqual(await problemOf(1001, quorum(ErrorCode.NONE, [{ replicaId: 102 }])), undefined)
+  match((await problemOf(102, quorum(ErrorCode.NONE, [{ replicaId: 102 }]))) ?? '', /belongs to a controller/)
+  const denied = async () => ({ response: { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED, topics: [] } })
+  match((await problemOf(102, denied)) ?? '', /may belong to a controller: .* lacks DESCRIBE on the cluster/)
+  await rejects(problemOf(102, quorum(ErrorCode.UNKNOWN_SERVER_ERROR, [])), /UNKNOWN_SERVER_ERROR/)
+  await rejects(
+    problemOf(102, () => Promise.reject(new Error('no controller'))),
+    /no controller/,
+  )
 })

@@ -5,9 +5,11 @@
 import type { Uuid } from '../../core/uuid.ts'
 import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/metadata-image.ts'
-import { CLUSTER_METADATA_TOPIC } from '../../metadata/topic-names.ts'
+import { missingPermission } from '../../metadata/missing-permission.ts'
+import { ErrorCode } from '../../protocol/errors.ts'
 import { DescribeQuorumApi } from '../../protocol/messages/55-describe-quorum.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { QUORUM_OPTIONS, QUORUM_REQUEST, quorumIn } from './describe-quorum.ts'
 import { joinedError } from './joined-errors.ts'
 import { carriesFence, isOwnTopic } from './placement/topic-owner.ts'
 
@@ -40,12 +42,16 @@ export function registeredIdProblem(image: MetadataImage, nodeId: number): strin
   return `node.id ${nodeId} belongs to a Kafka broker, which ${state}. ${REMEDY}`
 }
 
-/** A controller that has not started yet has no registration. Without DESCRIBE on the cluster, it stays unknown. */
+/**
+ * A controller that has not started yet has no registration. A static quorum would count the node's metadata fetches
+ * as that voter's, and commit records that too few controllers have. Rejects if the voters cannot be read.
+ */
 export async function voterProblem(requests: ControllerRequests, nodeId: number): Promise<string | undefined> {
-  const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }]
-  const sent = requests.send(DescribeQuorumApi, { topics }, { codes: ({ errorCode }) => [errorCode], repeatable: true })
-  const voters = (await sent.catch(() => undefined))?.response.topics[0]?.partitions[0]?.currentVoters
-  return voters?.some(({ replicaId }) => replicaId === nodeId) ? controllerIdProblem(nodeId) : undefined
+  const { response } = await requests.send(DescribeQuorumApi, QUORUM_REQUEST, QUORUM_OPTIONS)
+  if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    return `node.id ${nodeId} may belong to a controller: ${missingPermission({ operation: 'DESCRIBE', resource: 'CLUSTER' })}`
+  const isVoter = quorumIn(response).currentVoters.some(({ replicaId }) => replicaId === nodeId)
+  return isVoter ? controllerIdProblem(nodeId) : undefined
 }
 
 const controllerIdProblem = (nodeId: number): string => `node.id ${nodeId} belongs to a controller. ${REMEDY}`

@@ -8,6 +8,7 @@ import { sortedFindings } from '../../core/fakes/sorted-findings.ts'
 import { randomUuid } from '../../core/uuid.ts'
 import { AclOperation, type AclOperationName } from '../../metadata/authorizer.ts'
 import { OWN_TOPICS } from '../../metadata/placement/own-topics.ts'
+import { DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts'
 import { DescribeClusterResponse } from '../../protocol/messages/60-describe-cluster.ts'
 import { MetadataRecordType } from '../../protocol/metadata-records/registry.ts'
 import { parseSettings } from '../settings.ts'
@@ -19,7 +20,12 @@ const topicIds = OWN_TOPICS.map(name => ({ name, topicId: randomUuid() }))
 const ownTopics = topicIds.map(value => ({ type: MetadataRecordType.Topic, version: 0, value }))
 
 async function cluster(t: TestContext, permissions: readonly AclOperationName[], level = 30): Promise<FakeQuorum> {
-  const quorum = await startQuorum(t, { serves: new Map([[60, 2]]) })
+  const quorum = await startQuorum(t, {
+    serves: new Map([
+      [55, 0],
+      [60, 2],
+    ]),
+  })
   quorum.append([feature('metadata.version', level), ...ownTopics])
   const clusterAuthorizedOperations = permissions.reduce((bits, name) => bits | (1 << AclOperation[name]), 0)
   quorum.commands.set(60, ({ apiVersion }) =>
@@ -35,6 +41,9 @@ async function cluster(t: TestContext, permissions: readonly AclOperationName[],
       apiVersion,
     ),
   )
+  const partition = { partitionIndex: 0, errorCode: 0, leaderId: 1, leaderEpoch: 1, highWatermark: 0n }
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ ...partition, currentVoters: [], observers: [] }] }]
+  quorum.commands.set(55, ({ apiVersion }) => DescribeQuorumResponse.encode({ errorCode: 0, topics }, apiVersion))
   return quorum
 }
 
