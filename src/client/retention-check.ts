@@ -4,25 +4,19 @@
  */
 import type { RetentionEvidence } from '../core/evidence.ts'
 import type { RetentionLimits } from '../core/retention-limits.ts'
+import { isThinned } from '../protocol/batches/batch-header.ts'
 import { recordsIn } from '../protocol/batches/records-of.ts'
 import { batchesOf, type OffsetRange, partsFromEnd, type SearchedLog } from './time-search.ts'
 
 /** How much one read of the check should return. */
 export const CHECKED_BYTES = 64 * 1024
 
-/** Whoever applies retention reports each refusal again at its next check, which is due within `repeatMs`. */
-export interface RetentionRefusal {
-  readonly partition: number
-  readonly reason: string
-  readonly repeatMs: number
-}
-
 export interface PlannedDeletion extends OffsetRange {
   readonly limits: RetentionLimits
   /** Undefined if the clock is not trusted. */
   readonly nowMs: number | undefined
-  /** The bytes that are known to remain. */
-  readonly keptBytes: number
+  /** The bytes that are known to remain. It may read from a broker, so it is called only if the age does not suffice. */
+  readonly keptBytes: () => Promise<number>
 }
 
 export type RetentionVerdict =
@@ -36,10 +30,21 @@ export async function checkRetention(
   log: Pick<SearchedLog, 'read'>,
   deletion: PlannedDeletion,
 ): Promise<RetentionVerdict> {
-  const { startOffset, endOffset, limits, nowMs, keptBytes } = deletion
+  const { endOffset, limits } = deletion
+  const { retentionBytes } = limits
+  if (retentionBytes < 0) return await checkAge(log, deletion)
+  const bySize = (keptBytes: number): RetentionVerdict | undefined =>
+    keptBytes >= retentionBytes
+      ? { kind: 'justified', evidence: { reason: 'retention_size', endOffset, keptBytes, retentionBytes } }
+      : undefined
+  // A limit of 0 needs no read.
+  const verdict = bySize(0) ?? (await checkAge(log, deletion))
+  return verdict.kind === 'justified' ? verdict : (bySize(await deletion.keptBytes()) ?? verdict)
+}
+
+async function checkAge(log: Pick<SearchedLog, 'read'>, deletion: PlannedDeletion): Promise<RetentionVerdict> {
+  const { startOffset, endOffset, limits, nowMs } = deletion
   const { retentionMs, retentionBytes } = limits
-  if (retentionBytes >= 0 && keptBytes >= retentionBytes)
-    return { kind: 'justified', evidence: { reason: 'retention_size', endOffset, keptBytes, retentionBytes } }
   const last = await lastRecords(log, deletion)
   if (!last) return { kind: 'undated' }
   const { newest } = last
@@ -68,12 +73,12 @@ export async function presentBytes(
   range: OffsetRange,
   recordedBytes: number,
 ): Promise<number> {
-  let [bytes, next, isThinned] = [0, range.startOffset, false]
+  let [bytes, next, isCompacted] = [0, range.startOffset, false]
   for await (const { header } of batchesOf(log, range)) {
-    isThinned ||= header.baseOffset > next || header.recordCount <= header.lastOffset - header.baseOffset
+    isCompacted ||= isThinned(header, next)
     next = header.lastOffset + 1
     bytes += header.sizeBytes
-    if (!isThinned && bytes >= CHECKED_BYTES / 2) return recordedBytes
+    if (!isCompacted && bytes >= CHECKED_BYTES / 2) return recordedBytes
   }
   return Math.min(bytes, recordedBytes)
 }

@@ -72,7 +72,12 @@ test('searches find the first match, and retention deletes no unexpired record, 
     const endOffset = await expiredBelow(log, time)
     ok(endOffset <= (expected?.offset ?? 1000), `seed ${seed}`)
     ok(records.filter(({ offset }) => offset >= endOffset && offset < (expected?.offset ?? 1000)).length < BATCH)
-    const deletion = { startOffset, limits: { retentionMs: 0, retentionBytes: -1 }, nowMs: Number(time), keptBytes: 0 }
+    const deletion = {
+      startOffset,
+      limits: { retentionMs: 0, retentionBytes: -1 },
+      nowMs: Number(time),
+      keptBytes: async () => 0,
+    }
     const last = records.findLast(({ offset }) => offset < endOffset)
     // A consumer in a gap that compaction has left must not get out of range.
     const verdict = await checkRetention(log, { ...deletion, endOffset })

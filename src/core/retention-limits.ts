@@ -7,6 +7,13 @@ export interface RetentionLimits {
   readonly retentionBytes: number
 }
 
+/** The leader reports each refusal again at its next check, which is due within `repeatMs`. */
+export interface RetentionRefusal {
+  readonly partition: number
+  readonly reason: string
+  readonly repeatMs: number
+}
+
 /** `configOf`: of `retention.ms` and `retention.bytes`; what is not set keeps everything. */
 export function retentionLimits(configOf: (key: string) => string | null | undefined): RetentionLimits {
   const limit = (key: string) => Number(configOf(key) ?? -1)

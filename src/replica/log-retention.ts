@@ -1,17 +1,12 @@
 /** Periodically deletes old segments of led partitions, by `retention.ms` and `retention.bytes`. */
 
 import { isDeepStrictEqual } from 'node:util'
-import {
-  CHECKED_BYTES,
-  checkRetention,
-  type RetentionRefusal,
-  type RetentionVerdict,
-} from '../client/retention-check.ts'
+import { CHECKED_BYTES, checkRetention, type RetentionVerdict } from '../client/retention-check.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
 import type { Logger } from '../core/logger.ts'
-import type { RetentionLimits } from '../core/retention-limits.ts'
+import type { RetentionLimits, RetentionRefusal } from '../core/retention-limits.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { LogError } from '../log/log-error.ts'
 import { batchReader } from './log-batches.ts'
@@ -141,15 +136,9 @@ export class LogRetention {
   /** Undefined if the log could not be read. */
   async #secondCheck(partition: Partition, decision: Decision): Promise<RetentionVerdict | undefined> {
     const { topicId, index, name, log, whole } = partition
-    const { endOffset, limits } = decision
-    const check = async (): Promise<RetentionVerdict> => {
-      const deletion = { ...decision, startOffset: log.logStartOffset }
-      const reader = { read: batchReader(whole, CHECKED_BYTES) }
-      const byAge = await checkRetention(reader, { ...deletion, keptBytes: 0 })
-      if (byAge.kind === 'justified' || limits.retentionBytes < 0) return byAge
-      return await checkRetention(reader, { ...deletion, keptBytes: await bytesFrom(partition, endOffset) })
-    }
-    const verdict = await check().catch(error => {
+    const keptBytes = () => bytesFrom(partition, decision.endOffset)
+    const deletion = { ...decision, startOffset: log.logStartOffset, keptBytes }
+    const verdict = await checkRetention({ read: batchReader(whole, CHECKED_BYTES) }, deletion).catch(error => {
       this.#logger.warn('retention was not applied', { partition: name, error: messageOf(error) })
     })
     if (verdict?.kind !== 'refused') return verdict ?? undefined

@@ -15,6 +15,7 @@ import { lastBatchIn } from './log-batches.ts'
 import { isStorageFailure } from './log-failure.ts'
 import type { Partition } from './partition.ts'
 import { deleteBelow, restartEmpty, truncateFrom } from './remove-records.ts'
+import { asLost, missingText } from './tail/missing-range.ts'
 
 const MARKERS_PER_APPEND = 1000
 
@@ -67,7 +68,11 @@ export class MirrorWriter {
     const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
     const missingRange = isPartial ? this.#partition.tails?.missingRange(this.#partition) : undefined
     if (missingRange)
-      Object.assign(state, { missingRange, loss: this.#partition.loss, lostRange: this.#partition.lostRange })
+      Object.assign(state, {
+        missingRange,
+        loss: missingText(missingRange, this.#partition),
+        lostRange: asLost(missingRange),
+      })
     const { isr, effectiveMinIsr: required } = this.#partition
     if (isr.length >= required) return state
     const { followerEnds, assignment } = this.#partition
@@ -104,10 +109,13 @@ export class MirrorWriter {
    * passes a gap only with the batch after it, so a log with followers gets a marker at the last offset of the gap.
    */
   async startAt(offset: number): Promise<MirrorState> {
-    await this.completeProducers()
+    const { log } = this.#partition
+    const isEmpty = (): boolean => log.logStartOffset === log.logEndOffset
+    // A restart forgets the producers.
+    if (!isEmpty()) await this.completeProducers()
     return await this.#write(async () => {
-      const { log, assignment } = this.#partition
-      if (log.logStartOffset === log.logEndOffset) {
+      const { assignment } = this.#partition
+      if (isEmpty()) {
         await restartEmpty(this.#partition, offset)
         this.#partition.truncated()
       } else if (assignment.replicas.length === 1) {

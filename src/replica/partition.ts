@@ -1,6 +1,7 @@
 /** A partition that this node leads: its leader epoch, ISR and high watermark. */
+
 import assert from 'node:assert/strict'
-import { keepsHistory, type LostRange } from '../core/lost-range.ts'
+import type { LostRange } from '../core/lost-range.ts'
 import type { PartitionImage } from '../metadata/metadata-image.ts'
 import type { FollowerFetch, SentOffsets } from './leading/follower-state.ts'
 import { InSyncReplicas } from './leading/in-sync-replicas.ts'
@@ -8,6 +9,7 @@ import type { IsrProposal } from './leading/isr-proposal.ts'
 import { type LeaderContext, withoutPeers } from './leading/leader-context.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
 import type { FollowerRead } from './tail/follower-read.ts'
+import { missingText } from './tail/missing-range.ts'
 import { TransactionVerifications } from './transaction-verifications.ts'
 
 /** Longer than a follower needs to learn of a new leader and to reconnect. */
@@ -84,16 +86,7 @@ export class Partition extends Replica {
   /** Describes a range that is lost, or that no in-sync replica has, with the remedy. */
   get loss(): string | undefined {
     const missing = this.tails?.missingRange(this)
-    if (!missing) return undefined
-    const { from, to, holders } = missing
-    const range = `offsets ${from} to ${to - 1} of ${this.name}`
-    if (holders.length > 0)
-      return `only broker ${holders.join(' or ')} may still have ${range}. Restart it with its disk, or else unregister it`
-    const kept = keepsHistory(missing, this.log) ? `below offset ${from}` : `from offset ${to} on`
-    return (
-      `no replica has ${range} any more. A running mirror fetches them again if its source still has offset ${to}. ` +
-      `Otherwise create the mirror again, or fail over to keep the records ${kept}`
-    )
+    return missing && missingText(missing, this)
   }
 
   /** Undefined unless the follower fetches what this node has dropped. */

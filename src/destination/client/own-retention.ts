@@ -3,12 +3,12 @@
  * and such a mirror does not follow the source's log start offset, so nothing else would delete its records.
  */
 import type { SourcePartitions } from '../../client/leader-requests.ts'
-import { CHECKED_BYTES, checkRetention, type RetentionRefusal } from '../../client/retention-check.ts'
+import { CHECKED_BYTES, checkRetention } from '../../client/retention-check.ts'
 import { mapBounded } from '../../core/bounded-work.ts'
 import { type Clock, repeat, type Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import { retentionLimits } from '../../core/retention-limits.ts'
+import { type RetentionRefusal, retentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { Appender, DestinationAdapter, DestinationTopic } from '../../link/ports/index.ts'
 
@@ -72,7 +72,7 @@ async function deleteExpired(
   if (endOffset <= startOffset) return undefined
   const verdict = await checkRetention(
     { read: offset => log.readBatches({ offset, maxBytes: CHECKED_BYTES }) },
-    { startOffset, endOffset, limits: { retentionMs, retentionBytes: -1 }, nowMs, keptBytes: 0 },
+    { startOffset, endOffset, limits: { retentionMs, retentionBytes: -1 }, nowMs, keptBytes: async () => 0 },
   )
   if (verdict.kind === 'refused') return verdict.reason
   if (verdict.kind === 'justified') await log.raiseLogStart(verdict.evidence.endOffset, verdict.evidence)

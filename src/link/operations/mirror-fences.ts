@@ -2,6 +2,7 @@
  * Provides the rest of the node with the write fences of mirrors. Every node can query them, and the link coordinator
  * also maintains them.
  */
+import type { RetentionRefusal } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { isBeingRepaired } from '../mirror/partition/foreign-records.ts'
 import type { FenceKind } from '../ports/index.ts'
@@ -110,10 +111,7 @@ export class MirrorFences extends FenceKeeper {
    * The second check has stopped a deletion by the mirror's own retention. That is one incident, and lowers the health
    * for as long as it repeats within `repeatMs`.
    */
-  async onRetentionRefused(
-    topicId: Uuid,
-    { partition, reason, repeatMs }: { readonly partition: number; readonly reason: string; readonly repeatMs: number },
-  ): Promise<void> {
+  async onRetentionRefused(topicId: Uuid, { partition, reason, repeatMs }: RetentionRefusal): Promise<void> {
     const { desired, runtime, clock } = this.#context
     const nowMs = clock.monotonicMs()
     for (const [key, untilMs] of this.#refusedUntilMs) if (untilMs <= nowMs) this.#refusedUntilMs.delete(key)

@@ -142,3 +142,9 @@ export function isSequenceAfter(sequence: number, other: number): boolean {
 /** Sequence number of the batch's last record, -1 without sequences. */
 export const lastSequenceOf = (header: Pick<BatchHeader, 'baseSequence' | 'lastOffsetDelta'>): number =>
   header.baseSequence === NO_SEQUENCE ? NO_SEQUENCE : incrementSequence(header.baseSequence, header.lastOffsetDelta)
+
+/** True if an offset from `fromOffset` to the end of the batch has no record, as after compaction. */
+export const isThinned = (
+  batch: Pick<BatchHeader, 'baseOffset' | 'lastOffset' | 'recordCount'>,
+  fromOffset: number,
+): boolean => batch.baseOffset > fromOffset || batch.recordCount <= batch.lastOffset - batch.baseOffset

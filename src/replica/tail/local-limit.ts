@@ -84,8 +84,8 @@ export class LocalLimit {
 
   /** Undefined unless the follower may skip. */
   skipEvidence(replica: TailedReplica, leaderHighWatermark: number): DropEvidence | undefined {
-    const evidence = this.#dropEvidence(replica, copiesToSkip(replica))
-    return this.maySkip(replica) ? { ...evidence, highWatermark: leaderHighWatermark } : undefined
+    if (!this.maySkip(replica)) return undefined
+    return { ...this.#dropEvidence(replica, copiesToSkip(replica)), highWatermark: leaderHighWatermark }
   }
 
   /** Runs the append of a leader once there is room. Rejects with PartitionUnavailable if none is made in time. */

@@ -14,6 +14,7 @@ import { deleteBelow } from '../remove-records.ts'
 import { BrokerReads } from './broker-reads.ts'
 import { FollowerRead, type FollowerReadParts } from './follower-read.ts'
 import { LocalLimit, type LocalLimitOptions } from './local-limit.ts'
+import { asLost, type MissingRange } from './missing-range.ts'
 import { RemovedTombstones } from './removed-tombstones.ts'
 import { ReplayTurns } from './replay-turns.ts'
 import { findTailStart, type LeaderEnd } from './tail-start.ts'
@@ -24,11 +25,6 @@ interface LedReplica extends TailedReplica {
   /** -1 for a follower that has not fetched in this leader epoch. */
   readonly followerEnds: ReadonlyMap<number, number>
   logStartMoved(): void
-}
-
-interface MissingRange extends LostRange {
-  /** The Kafka replicas that may still have it, such as one that is down. */
-  readonly holders: readonly number[]
 }
 
 export interface LogTailsOptions extends TailPeers, LocalLimitOptions {
@@ -122,9 +118,7 @@ export class LogTails {
   /** The dropped offsets that every Kafka replica has reported not to have. */
   lostRange(replica: LedReplica): LostRange | undefined {
     const missing = this.missingRange(replica)
-    if (!missing || missing.holders.length > 0) return undefined
-    const { from, to, brokerEnds } = missing
-    return { from, to, brokerEnds }
+    return missing && asLost(missing)
   }
 
   /**

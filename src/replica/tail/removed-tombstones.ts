@@ -1,6 +1,7 @@
 /** Finds out whether a broker may have removed a tombstone or a transaction marker from the batches that it returns. */
 import type { Clock } from '../../core/clock.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
+import { isThinned } from '../../protocol/batches/batch-header.ts'
 import type { TailedReplica } from './tailed-replica.ts'
 
 /** Everything from `endOffset` on was appended after `atMs`. */
@@ -41,7 +42,7 @@ export class RemovedTombstones {
       next < recentOffset && cursor.moveTo(records, at) === 'whole';
       at += cursor.sizeBytes
     ) {
-      if (cursor.baseOffset > next || cursor.recordCount <= cursor.lastOffset - cursor.baseOffset) return true
+      if (isThinned(cursor, next)) return true
       next = cursor.lastOffset + 1
     }
     return false

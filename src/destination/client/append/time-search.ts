@@ -2,6 +2,7 @@
  * Keeps searches by time working in a mirror. Kafka searches only the first segment whose largest timestamp is high
  * enough, and counts the batches below the log start offset. If only those are new enough, it returns no offset.
  */
+import { topicConfigs } from '../../../metadata/topic-configs.ts'
 import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { LeaderLog } from './leader-log.ts'
@@ -11,8 +12,6 @@ type Log = Pick<LeaderLog, 'atLeader' | 'read' | 'search' | 'refresh'>
 
 const WINDOW_BYTES = 1 << 20
 const PROBES = 8
-/** Kafka's default. */
-const SEGMENT_MS = 7 * 24 * 3_600_000
 /** Release 0.3.0 reused a filler batch, and its timestamp, for this long. */
 const FILLER_AGE_MS_MAX = 60_000
 
@@ -41,7 +40,8 @@ export async function searchableStart(log: Log, offset: number): Promise<number>
  */
 export function wouldRoll(batches: Buffer, config: (key: string) => string | null | undefined): boolean {
   const headers = [...batchesIn(batches)].filter(({ recordCount }) => recordCount > 0)
-  const rollMs = Number(config('segment.ms') ?? SEGMENT_MS) - Number(config('segment.jitter.ms') ?? 0)
+  const msOf = (key: string): number => Number(config(key) ?? topicConfigs.get(key)?.property.default)
+  const rollMs = msOf('segment.ms') - msOf('segment.jitter.ms')
   const [first] = headers
   return first !== undefined && newestOf(headers) - Number(first.baseTimestamp) >= rollMs
 }
