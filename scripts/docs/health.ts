@@ -1,4 +1,5 @@
 /** docs/generated/health.md. The compiler asks for a row for each new health code and each new kind of incident. */
+import { warningCodes } from '../../src/core/warning-codes.ts'
 import { type HealthCode, healthCodes } from '../../src/link/api/health-api.ts'
 import { type IncidentKind, incidentKinds } from '../../src/link/mirror/partition/partition-metrics.ts'
 import { code, type Page, table } from './markdown.ts'
@@ -85,7 +86,7 @@ const INCIDENTS: Readonly<Record<IncidentKind, readonly [event: string, remedy: 
 
 export const healthPage = (): Page => ({
   name: 'health.md',
-  title: 'Health reasons and incidents',
+  title: 'Health reasons, warnings and incidents',
   sources: ['src/link/api/health-api.ts', 'scripts/docs/health.ts'],
   body: [
     '## Health reasons',
@@ -94,6 +95,12 @@ export const healthPage = (): Page => ({
     table(
       ['code', 'health', 'cause'],
       Object.entries(healthCodes).map(([name, level]) => [code(name), level, CAUSES[name as HealthCode]]),
+    ),
+    '## Warnings',
+    'Beside `warnings`, a response has `warning_codes` in the same order. A finding can have such a `code` too.',
+    table(
+      ['code', 'meaning'],
+      Object.entries(warningCodes).map(([name, meaning]) => [code(name), meaning]),
     ),
     '## Incidents',
     '`lockstep mirror history` shows the partitions and offsets of an incident.',

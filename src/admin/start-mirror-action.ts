@@ -79,4 +79,5 @@ const accepted = ({ error_name: _, ...row }: AlterRow, warning: string): AlterRo
   error_code: null,
   error_message: null,
   warnings: [...(row.warnings ?? []), warning],
+  ...(row.warning_codes && { warning_codes: [...row.warning_codes, 'ACTION_PENDING'] }),
 })

@@ -1,6 +1,8 @@
 /** Verbs on mirrors from the command line: what they send, ask and print. */
+
 import { doesNotMatch, match, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { coded } from '../core/warnings.ts'
 import { FakeEngine, fakeMirror } from '../rest/fakes/fake-engine.ts'
 import { lockstep } from './fakes/run-command.ts'
 
@@ -61,7 +63,7 @@ const accepted = (topic: string, change: Partial<Row> = {}): Row => ({
 // It said that no topic had matched, and failed since there was no mirror that is STOPPED.
 test('a failover that gives the source of a reverse back ends with an ordinary topic', async () => {
   const engine = new FakeEngine()
-  engine.rows = [accepted('orders', { warnings: ['This copy is writable again.'] })]
+  engine.rows = [accepted('orders', { warnings: coded('REVERSE', 'This copy is writable again.') })]
   const { code, out, err } = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west', '--wait'])
   strictEqual(code, 0, err)
   match(out, /^orders +-1 /m)
@@ -72,7 +74,12 @@ test('a failover that gives the source of a reverse back ends with an ordinary t
 test('a failover of what is about to become a mirror asks with what becomes of both copies, not with a lag', async () => {
   const engine = new FakeEngine()
   const { lags } = fakeMirror('orders')
-  engine.rows = [accepted('orders', { lags, warnings: ['This copy ends writable, and the mirror follows it again.'] })]
+  engine.rows = [
+    accepted('orders', {
+      lags,
+      warnings: coded('REVERSE', 'This copy ends writable, and the mirror follows it again.'),
+    }),
+  ]
   const { asked } = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west'], 'n')
   match(
     asked[0] ?? '',

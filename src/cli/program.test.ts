@@ -1,10 +1,12 @@
 /** The command line tried end to end against a REST server with a fake engine: outputs, prompts and exit codes. */
+
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
 import { OperationalError } from '../core/errors.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
+import { coded } from '../core/warnings.ts'
 import { FakeEngine, fakeLink, fakeMirror } from '../rest/fakes/fake-engine.ts'
 import { lockstep, lockstepAt } from './fakes/run-command.ts'
 
@@ -257,7 +259,10 @@ test('deleting a link with stranded records says so before it asks', async () =>
   const engine = new FakeEngine()
   engine.links = [fakeLink('west', ZERO_UUID)]
   const warnings = ['Records of clicks are stranded at the source.']
-  engine.deleteLink = async (_name, { force }) => ({ failedOver: force ? ['orders'] : [], warnings })
+  engine.deleteLink = async (_name, { force }) => ({
+    failedOver: force ? ['orders'] : [],
+    warnings: coded('LINK_STATE_DELETED', ...warnings),
+  })
   for (const flags of [[], ['--fail-over-mirrors']]) {
     const { asked } = await lockstep(engine, ['link', 'delete', 'west', ...flags], 'n')
     match(asked.join(), /Records of clicks are stranded at the source\. Are you sure/)

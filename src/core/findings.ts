@@ -1,4 +1,5 @@
 /** The result of a check. The link preflight, the readiness report, `server --check` and `plan` all return a list. */
+import type { WarningCode } from './warning-codes.ts'
 
 /** The worst first. SKIPPED means that the check is not needed, or that an earlier one has failed. */
 export const findingStatuses = ['FAILED', 'WARNING', 'INFO', 'PASSED', 'SKIPPED'] as const
@@ -12,6 +13,8 @@ export interface Finding<Status extends FindingStatus = FindingStatus> {
   readonly message: string
   /** The remedy, unless the message names it. */
   readonly hint?: string
+  /** Present if an operation reports the same as a warning. */
+  readonly code?: WarningCode
 }
 
 export const finding = <Status extends FindingStatus>(

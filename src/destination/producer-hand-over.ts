@@ -8,6 +8,7 @@
 import { mapAll } from '../core/bounded-work.ts'
 import { messageOf } from '../core/errors.ts'
 import type { Uuid } from '../core/uuid.ts'
+import { coded } from '../core/warnings.ts'
 import {
   beginLog,
   type FinalLog,
@@ -55,10 +56,10 @@ export function producerHandOver(cluster: ProducerHandOverOptions): HandOver & H
       (await cluster.brokers?.preview(topicId, action)) ?? { blockers: new Map(), warnings: [] },
     async previewLogs(topicId, partitions, forwardingKey = topicId) {
       const logs = await openLogs(cluster, { topicId, partitions })
-      const warnings = risksOfLeaders(cluster, forwardingKey, logs).map(
+      const risks = risksOfLeaders(cluster, forwardingKey, logs).map(
         risk => `this node must first take over the leadership of the topic. If that fails, ${risk}`,
       )
-      return { logs: logs.map(opened => finalLog(cluster, opened)), warnings }
+      return { logs: logs.map(opened => finalLog(cluster, opened)), warnings: coded('PRODUCERS_AT_RISK', ...risks) }
     },
     deposeOtherNodes: async topicId => await cluster.brokers?.deposeOtherNodes(topicId),
     prepare: request => prepare(cluster, request),
@@ -101,10 +102,13 @@ async function prepare(cluster: ProducerHandOverOptions, request: HandOverReques
   await phase.barrier()
   await mapAll(logs, opened => resetProducers(cluster, topicId, opened))
   await makeDurable(logs, request)
-  const warnings = [...unprotected, ...unrecognizedProducers(forwardingKey, logs)].map(
+  const risks = [...unprotected, ...unrecognizedProducers(forwardingKey, logs)].map(
     risk => `this node could not take over the leadership, so ${risk}`,
   )
-  return { endOffsets: new Map(logs.map(({ log, partition }) => [partition, log.state().logEndOffset])), warnings }
+  return {
+    endOffsets: new Map(logs.map(({ log, partition }) => [partition, log.state().logEndOffset])),
+    warnings: coded('PRODUCERS_AT_RISK', ...risks),
+  }
 }
 
 const openLogs = (

@@ -5,6 +5,7 @@ import type { Logger } from '../core/logger.ts'
 import type { MirrorAction } from '../core/mirror-actions.ts'
 import type { Random } from '../core/random.ts'
 import type { Uuid } from '../core/uuid.ts'
+import type { Warning } from '../core/warnings.ts'
 import type * as api from './api/engine-api.ts'
 import { linkError } from './api/errors.ts'
 import type { ClusterNodes } from './api/node-api.ts'
@@ -250,7 +251,7 @@ export class Engine implements api.LinkEngine {
     link: string,
     request: api.CreateMirrorRequest,
     options: { validateOnly: boolean } = { validateOnly: false },
-  ): Promise<{ readonly warnings: readonly string[] }> {
+  ): Promise<{ readonly warnings: readonly Warning[] }> {
     return this.#operate(context => createMirror(context, { link, request }, options))
   }
 

@@ -110,7 +110,7 @@ test('deleting a link answers 200 with an empty body, and with report=true what 
   const plain = await app.inject({ method: 'DELETE', url: `${BASE}/links/west` })
   deepStrictEqual([plain.statusCode, plain.body], [200, ''])
   const forced = await app.inject({ method: 'DELETE', url: `${BASE}/links/west?force=true&report=true` })
-  deepStrictEqual(forced.json(), { warnings: [], failed_over: ['orders'] })
+  deepStrictEqual(forced.json(), { warnings: [], warning_codes: [], failed_over: ['orders'] })
   deepStrictEqual(engine.calls[1]?.arguments, ['west', { force: true, validateOnly: false }])
 })
 

@@ -1,10 +1,12 @@
 /** The fence of a link that forwards: it has no ACLs, and no Kafka broker becomes the leader before it is removed. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid } from '../../core/uuid.ts'
+import { textsOf } from '../../core/warnings.ts'
 import type { FenceAcl, FenceKind, HandOverCompletion } from '../../link/ports/index.ts'
 import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
@@ -172,7 +174,7 @@ test('silent brokers cost a failover one wait for their config and one for the f
   await change('forwarding')
   state.isSilent = true
   const warnings: string[] = []
-  void handOver({ action: 'failover' }).then(texts => warnings.push(...texts))
+  void handOver({ action: 'failover' }).then(texts => warnings.push(...textsOf(texts)))
   for (const ms of [0, 11_000, 10_000, 100]) await clock.advance(ms)
   equal(leader(), 1)
   match(warnings.join(), /^broker 1 did not confirm/)

@@ -8,6 +8,7 @@ import { test } from 'node:test'
 import { BrokerError } from '../../client/broker-error.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
+import { textsOf } from '../../core/warnings.ts'
 import type { HandOverCompletion } from '../../link/ports/index.ts'
 import { fakeId, javaBroker, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { wholeImageDelta } from '../../metadata/metadata-delta.ts'
@@ -222,12 +223,12 @@ test('with a broker down a promote waits where the topic asks for two, and a fai
         'Restart broker 2 or lower min.insync.replicas',
     ),
   )
-  deepEqual(warnings, ['broker 2 is out of sync for 2 of its partitions and will catch up when it returns'])
+  deepEqual(textsOf(warnings), ['broker 2 is out of sync for 2 of its partitions and will catch up when it returns'])
   await rejects(fence.handOver(request(fence)), /partition 0: the ISR has 1 of the 2/)
   cluster.commands.length = 0
-  const predicted = (await fence.preview(orders, 'failover')).warnings
+  const predicted = textsOf((await fence.preview(orders, 'failover')).warnings)
   match(predicted.join(), /NOT_ENOUGH_REPLICAS.*Restart broker 2.*min.insync.replicas=1,broker 2 is out of sync/)
-  deepEqual(await fence.handOver(request(fence, { action: 'failover' })), predicted)
+  deepEqual(textsOf(await fence.handOver(request(fence, { action: 'failover' }))), predicted)
   const moves = cluster.commands.filter(command => command.startsWith('orders-'))
   deepEqual(moves, ['orders-0 to 1', 'orders-1 to 1', 'orders-0 to 1,2', 'orders-1 to 2,1'])
   ok(cluster.commands.indexOf('delete max.message.bytes') < cluster.commands.indexOf('orders-0 to 1,2'))
@@ -309,7 +310,7 @@ test('a failover leaves out a cordoned broker that the controller rejects, and r
   cluster.brokers.set(2, { ...javaBroker(2), cordonedLogDirs: javaBroker(2).logDirs })
   cluster.rejectedBrokers.add(2)
   await rejects(fence.handOver(request(fence)), /cordoned/)
-  match((await fence.handOver(request(fence, { action: 'failover' }))).join(), /^broker 2 is cordoned/)
+  match(textsOf(await fence.handOver(request(fence, { action: 'failover' }))).join(), /^broker 2 is cordoned/)
   deepEqual(
     cluster.topics.get('orders')?.map(({ replicas }) => replicas),
     [[1], [1]],
@@ -355,7 +356,7 @@ for (const part of ['config', 'acl', 'topic'] as const)
     stale.set(2, part)
     let warnings: readonly string[] | undefined
     void fence.handOver(request(fence)).then(result => {
-      warnings = result
+      warnings = textsOf(result)
     })
     await clock.advance(4000)
     equal(warnings, undefined)
@@ -387,7 +388,7 @@ test('a broker that lags without leading, is silent or is down is named and does
   const handedOver = fence.handOver(request(fence))
   await clock.advance(11_000)
   match(
-    (await handedOver).join('\n'),
+    textsOf(await handedOver).join('\n'),
     /^broker 1 .*no response.*\nbroker 2 .*refused.*\nbroker 3 is behind on metadata/,
   )
 })
@@ -395,7 +396,10 @@ test('a broker that lags without leading, is silent or is down is named and does
 test('the dry run of a failover warns if no Kafka broker responds, and that of a promote is refused', async () => {
   const { fence, stale } = fixture()
   stale.set(1, 'down').set(2, 'down')
-  match((await fence.preview(orders, 'failover')).warnings.join(), /no Kafka broker responds to this node: .*refused/)
+  match(
+    textsOf((await fence.preview(orders, 'failover')).warnings).join(),
+    /no Kafka broker responds to this node: .*refused/,
+  )
   await rejects(fence.preview(orders, 'promote'), /refused/)
 })
 
@@ -409,7 +413,7 @@ test('a handover keeps the nearest size limit that a policy accepts, but does no
 
   cluster.refuses = (_, value) => Number(value) > 8_388_608
   equal((await fence.releases.check(orders, configs, 0)).blocker, undefined)
-  match(String(await fence.handOver(request(fence, { configs }))), /--config max.message.bytes=10485760/)
+  match(textsOf(await fence.handOver(request(fence, { configs }))).join(), /--config max.message.bytes=10485760/)
   deepEqual(cluster.configs.get('orders'), { 'max.message.bytes': '8388608' })
 })
 

@@ -5,6 +5,7 @@
 
 import { checkGrant, coveredBy } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { coded, type Warning } from '../../core/warnings.ts'
 import {
   blockerText,
   type ExternalFence,
@@ -217,7 +218,7 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
    * A forwarding fence is removed before the reassignment, because producers follow the leadership at once and would
    * not retry its error. The brokers have the whole log by then, so one that leads early may accept writes.
    */
-  async handOver(request: HandOverCompletion): Promise<readonly string[]> {
+  async handOver(request: HandOverCompletion): Promise<readonly Warning[]> {
     let silent: readonly BrokerReport[] | undefined
     const keepsConfigs = this.#isReleased(request)
     const unfence = async (mirror: TopicImage, leaders: readonly number[]): Promise<void> => {
@@ -230,7 +231,11 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     if (!topic) return warnings
     const refused = await this.#takeOff(topic, request, keepsConfigs)
     await this.#handOver.grow(request)
-    return [...refusalWarnings(topic.name, refused), ...warnings, ...(await this.#propagation.wait(topic.id, silent))]
+    return [
+      ...refusalWarnings(topic.name, refused),
+      ...warnings,
+      ...coded('BROKER_UNAVAILABLE', ...(await this.#propagation.wait(topic.id, silent))),
+    ]
   }
 
   /** True if an earlier attempt or the kill switch has restored the configs. Users may have changed them since. */

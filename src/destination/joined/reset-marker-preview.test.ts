@@ -1,8 +1,10 @@
 /** When the preview of a handover warns of reset markers. */
+
 import { deepEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ProducerState } from '../../client/partition-requests.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
+import { textsOf } from '../../core/warnings.ts'
 import type { FinalLog } from '../../link/ports/index.ts'
 import { previewWithResetMarkers } from './reset-marker-preview.ts'
 
@@ -26,7 +28,7 @@ async function previewed(reserved: readonly bigint[], coordinatorEpoch: number |
     },
   })
   const { logs, warnings } = await preview(ZERO_UUID, [0])
-  return { ids: logs[0]?.overlappingProducerIds, warning: warnings.join() }
+  return { ids: logs[0]?.overlappingProducerIds, warning: textsOf(warnings).join() }
 }
 
 test('ids that the periodic run reserves meanwhile cause no warning', async () => {

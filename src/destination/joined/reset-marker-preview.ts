@@ -1,7 +1,9 @@
 /** Completes the preview of a handover in joined mode: which reset markers remain, and which consumers notice them. */
+
 import type { ProducerState } from '../../client/partition-requests.ts'
 import { CONTROL_BATCH_READERS } from '../../core/control-batch-readers.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { coded, warned } from '../../core/warnings.ts'
 import type { HandOverPreviews } from '../../link/ports/index.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
 
@@ -28,7 +30,7 @@ export function previewWithResetMarkers(options: ResetMarkerPreviewOptions): Han
     const states = await Promise.allSettled(marked.map(({ partition }) => producersAtLeader(topicId, partition)))
     const hasMarkers = states.some(state => state.status === 'fulfilled' && state.value.some(hasEndedTransaction))
     if (marked.length === 0 || hasMarkers) return preview
-    return { ...preview, warnings: [...preview.warnings, RESET_MARKER_WARNING] }
+    return warned(preview, coded('CONTROL_BATCHES', RESET_MARKER_WARNING))
   }
 }
 

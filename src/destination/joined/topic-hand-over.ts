@@ -12,6 +12,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { within } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { coded, type Warning } from '../../core/warnings.ts'
 import type { HandOverCompletion, HandOverPreview } from '../../link/ports/index.ts'
 import type { ClusterCommands, Reassignment } from '../../metadata/cluster-commands.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
@@ -87,7 +88,10 @@ export class TopicHandOver {
     // Without a broker in sync, the blocker names the remedy, and no broker can report `min.insync.replicas`.
     const movable = standings.filter(({ inSync }) => inSync.length > 0)
     const unwritable = action === 'failover' ? minIsrWarnings(topic, movable, minIsr) : []
-    return { blockers, warnings: [...unreachable, ...unwritable, ...missingWarnings(movable)] }
+    return {
+      blockers,
+      warnings: [...coded('BROKER_UNAVAILABLE', ...unreachable), ...unwritable, ...missingWarnings(movable)],
+    }
   }
 
   /**
@@ -97,7 +101,7 @@ export class TopicHandOver {
   async handOver(
     request: HandOverCompletion,
     unfence?: (topic: TopicImage, leaders: readonly number[]) => Promise<void>,
-  ): Promise<readonly string[]> {
+  ): Promise<readonly Warning[]> {
     const { topicId, action, plan: text, endOffsets, keptPartitions } = request
     const isMoved = ({ partition }: PartitionStanding): boolean => !keptPartitions?.has(partition)
     const topic = this.#topic(topicId)
@@ -130,7 +134,11 @@ export class TopicHandOver {
       unsettled.map(standing => this.#commitTail(topic, standing, unfence && endOffsets[standing.partition])),
     )
     const unwritable = cordoned.length === 0 ? minIsrWarnings(topic, standings, minIsr) : []
-    return [...unwritable, ...missingWarnings(ours), ...cordoned, ...problems.flat().slice(0, PROBLEMS_MAX)]
+    return [
+      ...unwritable,
+      ...missingWarnings(ours),
+      ...coded('BROKER_UNAVAILABLE', ...cordoned, ...problems.flat().slice(0, PROBLEMS_MAX)),
+    ]
   }
 
   /**
@@ -333,26 +341,29 @@ function minIsrWarnings(
   { name, partitions }: TopicImage,
   standings: readonly PartitionStanding[],
   minIsr: number,
-): string[] {
+): Warning[] {
   const short = standings.filter(standing => standing.inSync.length < requiredInSync(standing, minIsr))
   if (short.length === 0) return []
   const brokers = [...new Set(short.flatMap(({ missing }) => missing))].join(', ')
   const fewest = Math.max(1, Math.min(...short.map(({ inSync }) => inSync.length)))
-  return [
+  return coded(
+    'WRITES_REFUSED',
     `${short.length} of ${partitions.length} partitions of '${name}' have too few in-sync brokers ` +
       `for ${MIN_ISR}=${minIsr}. ` +
       'After the failover, writes with acks=all fail with NOT_ENOUGH_REPLICAS, and consumers see no new records. ' +
       `Restart broker ${brokers}, or accept fewer copies: kafka-configs.sh --bootstrap-server BROKER --alter ` +
       `--topic ${name} --add-config ${MIN_ISR}=${fewest}`,
-  ]
+  )
 }
 
-function missingWarnings(standings: readonly PartitionStanding[]): string[] {
+function missingWarnings(standings: readonly PartitionStanding[]): Warning[] {
   const missing = new Map<number, number>()
   for (const standing of standings)
     for (const broker of standing.missing) missing.set(broker, (missing.get(broker) ?? 0) + 1)
-  return [...missing].map(
-    ([broker, count]) =>
+  return [...missing].flatMap(([broker, count]) =>
+    coded(
+      'BROKER_UNAVAILABLE',
       `broker ${broker} is out of sync for ${count} of its partitions and will catch up when it returns`,
+    ),
   )
 }

@@ -2,6 +2,7 @@
 
 import type { CutoverSettings } from '../../core/cutover-settings.ts'
 import type { Finding as AnyFinding } from '../../core/findings.ts'
+import type { Warning } from '../../core/warnings.ts'
 import type { MirrorSelection } from './statuses.ts'
 
 export const cutoverStates = [
@@ -117,7 +118,8 @@ export interface UnblockResult {
 
 type Bookkeeping = 'blocks' | 'hadSteadyWriters' | 'lateAclsUntilMs' | 'lateTopics' | 'mayShortenQuietPeriod'
 
-export interface CutoverView extends Omit<CutoverRecord, 'topics' | Bookkeeping> {
+export interface CutoverView extends Omit<CutoverRecord, 'topics' | 'warnings' | Bookkeeping> {
+  readonly warnings: readonly Warning[]
   readonly writeBlock: WriteBlockState
   /** The mirror topics that are blocked at the source, including those of earlier cutovers. */
   readonly blockedTopics: readonly string[]

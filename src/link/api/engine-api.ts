@@ -1,8 +1,10 @@
 /** The API that the link engine offers to REST: requests and views. Names follow the REST fields. */
+
 import type { Finding } from '../../core/findings.ts'
 import type { GroupSyncState } from '../../core/link-states.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { Warning } from '../../core/warnings.ts'
 import type { RateLimit } from '../ports/index.ts'
 import type { CutoversApi } from './cutover-api.ts'
 import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
@@ -62,7 +64,7 @@ export interface LinkConfigChange {
 }
 
 export interface AlterLinkReport {
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
   /** The properties that were reset as a side effect: the filters of a feature that was disabled. */
   readonly cleared: readonly string[]
 }
@@ -301,7 +303,7 @@ export interface AlterMirrorRow {
   /** Failover: the source's producer ids that this cluster may have issued too. Their producer state is cleared. */
   readonly overlappingProducerIds?: readonly number[]
   /** Those `warnings` of a promote's dry run that are about the destination. The readiness report repeats them. */
-  readonly handOverWarnings?: readonly string[]
+  readonly handOverWarnings?: readonly Warning[]
   /** Restore: the number of records that only this cluster has, and that are truncated. */
   readonly messagesTruncated?: number
   /** Restore: the same by partition. The offset is -1 if nothing is truncated. */
@@ -310,12 +312,12 @@ export interface AlterMirrorRow {
     readonly offsetTruncatedTo: number
     readonly messagesTruncated: number
   }[]
-  readonly warnings?: readonly string[]
+  readonly warnings?: readonly Warning[]
 }
 
 export interface DeleteLinkReport {
   readonly failedOver: readonly string[]
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 /** An ACL that a link created, with the names that Kafka's tools use. */
@@ -358,7 +360,7 @@ export interface LinkEngine {
   createLink(
     request: CreateLinkRequest,
     options: { validateOnly: boolean; validateLink: boolean },
-  ): Promise<{ readonly linkId: Uuid; readonly warnings: readonly string[] }>
+  ): Promise<{ readonly linkId: Uuid; readonly warnings: readonly Warning[] }>
   /** Runs the checks of `createLink`, and changes nothing. */
   preflightLink(request: CreateLinkRequest): Promise<Finding[]>
   listLinks(): LinkView[]
@@ -376,7 +378,7 @@ export interface LinkEngine {
     link: string,
     request: CreateMirrorRequest,
     options?: { validateOnly: boolean },
-  ): Promise<{ readonly warnings: readonly string[] }>
+  ): Promise<{ readonly warnings: readonly Warning[] }>
   describeDefinition(link: string): LinkDefinition
   /** Changes nothing. Rejects if the properties are invalid, and returns an error or null for each new mirror. */
   checkDefinition(request: DefinitionRequest): Promise<CheckedDefinition>

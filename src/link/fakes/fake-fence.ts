@@ -2,7 +2,9 @@
  * The write fence of a cluster in memory: by default like a standalone node's, with `override` like that of a node
  * among other brokers.
  */
+
 import type { Uuid } from '../../core/uuid.ts'
+import { coded } from '../../core/warnings.ts'
 import type {
   AclBinding,
   DestinationAdapter,
@@ -162,7 +164,7 @@ export class FakeFence {
         return () => this.#listeners.delete(listener)
       },
       isTakenAway: (topicId, partition) => this.takenAway.has(`${topicId}/${partition}`),
-      preview: async () => ({ blockers: this.blockers, warnings: this.warnings }),
+      preview: async () => ({ blockers: this.blockers, warnings: coded('BROKER_UNAVAILABLE', ...this.warnings) }),
       plan: topicId => `plan of ${topicId}`,
       complete: ({ topicId, configs, keptAcls = [], keptPartitions = [] }) =>
         process.effect('hand over', () => {
@@ -179,7 +181,7 @@ export class FakeFence {
           if (topic && this.#overridden.size > 0 && !isReleased)
             topic.configs = new Map([...[...topic.configs].filter(([key]) => !this.#overridden.has(key)), ...configs])
           for (const log of topic?.logs ?? []) log.leaderEpoch++
-          return this.warnings
+          return coded('BROKER_UNAVAILABLE', ...this.warnings)
         }),
     }
   }

@@ -11,13 +11,14 @@ import { isReturning } from '../state/fenced-mirror.ts'
 import { mirrorQueue } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { finishGivingBack } from '../tasks/reversal/return-source.ts'
+import { isInRetryWindow } from '../views/retry-window-view.ts'
 import { finishLinkDeletion } from './links/delete-link.ts'
 import { changeFence, wantedFence } from './mirrors/change-fence.ts'
 import { finishMirrorCreation } from './mirrors/create-mirror.ts'
 import { continueStop } from './mirrors/failover-mirror.ts'
 import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
 import { continueRestore, isRestoring } from './restore/continue-restore.ts'
-import { advanceRetryWindow, isInRetryWindow, RETRY_WINDOW_POLL_MS } from './stop/retry-window.ts'
+import { advanceRetryWindow, RETRY_WINDOW_POLL_MS } from './stop/retry-window.ts'
 
 export class Reconciler {
   readonly #context: OperationContext

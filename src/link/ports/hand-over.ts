@@ -2,10 +2,12 @@
  * How a destination makes a mirror an ordinary topic. The adapter owns the procedure, and the engine records its
  * results.
  */
+
 import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Phase } from '../../core/phases.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { Warning } from '../../core/warnings.ts'
 import type { FenceAcl } from './fence-ports.ts'
 import type { ReadableLog } from './logs.ts'
 
@@ -16,7 +18,7 @@ export type HandOverAction = 'failover' | 'promote'
 export interface HandOverPreview {
   /** Why the handover cannot begin, by partition. Empty if it can. */
   readonly blockers: ReadonlyMap<number, string>
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 export interface HandOverCompletion {
@@ -83,7 +85,7 @@ export interface HandOverPreviews {
     topicId: Uuid,
     partitions: readonly number[],
     forwardingKey?: string,
-  ): Promise<{ readonly logs: readonly FinalLog[]; readonly warnings: readonly string[] }>
+  ): Promise<{ readonly logs: readonly FinalLog[]; readonly warnings: readonly Warning[] }>
 }
 
 /** Any process may repeat a call, which rejects with its blocker. */
@@ -96,7 +98,7 @@ export interface HandOver {
    */
   prepare(
     request: HandOverRequest,
-  ): Promise<{ readonly endOffsets: ReadonlyMap<number, number>; readonly warnings: readonly string[] }>
+  ): Promise<{ readonly endOffsets: ReadonlyMap<number, number>; readonly warnings: readonly Warning[] }>
   /** The partitions that a node leads, and in which a producer may still retry a batch that was forwarded. */
   retriedPartitions?(topicId: Uuid, partitions: readonly number[], forwardingKey: string): Promise<readonly number[]>
   /** Ends the waits of `prepare` for good, because the engine is stopping. The next coordinator continues the stop. */
@@ -104,5 +106,5 @@ export interface HandOver {
   /** What another process needs to continue a release. The engine stores it without reading it. */
   plan(topicId: Uuid): string
   /** Makes the topic writable, without loss below `endOffsets`. Resolves to warnings for the operator. */
-  complete(request: HandOverCompletion): Promise<readonly string[]>
+  complete(request: HandOverCompletion): Promise<readonly Warning[]>
 }

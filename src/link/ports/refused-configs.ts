@@ -1,5 +1,7 @@
 /** The topic configs that a destination refuses when a write fence is removed, and the words for them. */
+
 import type { Uuid } from '../../core/uuid.ts'
+import { coded, type Warning } from '../../core/warnings.ts'
 
 /** The values are effective ones, whether or not the topic has an override. */
 export interface RefusedConfig {
@@ -32,13 +34,13 @@ export const refusalText = (refused: readonly RefusedConfig[], keeps: string): s
   `, so the topic ${keeps} ${refused.map(({ key, kept }) => `${key}=${kept}`).join(' and ')}`
 
 /** The command sets all keys in one request, because a retention must not take effect before its cleanup policy. */
-export const refusalWarnings = (topic: string, refused: readonly RefusedConfig[], keeps = 'keeps'): string[] =>
-  refused.length === 0
-    ? []
-    : [
-        `${refusalText(refused, keeps)}. To set the rest once the destination accepts it, use kafka-configs.sh or run: ` +
-          `lockstep topic update ${topic} ${refused.map(({ key, wanted }) => `--config ${key}=${wanted}`).join(' ')}`,
-      ]
+export const refusalWarnings = (topic: string, refused: readonly RefusedConfig[], keeps = 'keeps'): Warning[] =>
+  coded(
+    'CONFIG_NOT_RESTORED',
+    refused.length > 0 &&
+      `${refusalText(refused, keeps)}. To set the rest once the destination accepts it, use kafka-configs.sh or run: ` +
+        `lockstep topic update ${topic} ${refused.map(({ key, wanted }) => `--config ${key}=${wanted}`).join(' ')}`,
+  )
 
 export const blockerText = (blocker: RefusedConfig): string =>
   `the write fence cannot be removed, because ${refusalText([blocker], 'keeps')}`

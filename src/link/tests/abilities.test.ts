@@ -1,9 +1,11 @@
 /**
  * What the engine refuses on a destination that cannot truncate, and how it follows the appender's results and choices.
  */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'
 import { StatusContents } from '../remote/status/status-contents.ts'
@@ -35,7 +37,7 @@ test('reverse and restore are not offered or published, and are refused with an 
     for (const validateOnly of [true, false])
       match((await act(action, validateOnly))?.errorMessage ?? '', /cannot truncate.*create a mirror in its place/)
   }
-  match(warnings.join(), /Reverse and truncate-and-restore are not available/)
+  match(textsOf(warnings).join(), /Reverse and truncate-and-restore are not available/)
   deepEqual(view().allowedActions, ['promote', 'failover', 'pause', 'delete'])
   await assertRefused('reverse-and-start-mirror')
   await assertRefused('reverse-and-pause-mirror')

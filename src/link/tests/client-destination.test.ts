@@ -1,8 +1,10 @@
 /** The engine's use of what only client mode offers: previews, refused stops, and a fence that follows the source. */
+
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { DestinationTopic, PlannedMirror } from '../ports/index.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'
@@ -47,8 +49,8 @@ test('only a dry run lets the destination read the source for its preview', asyn
   const create = (validateOnly: boolean) => engine.createMirror('west', mirrorRequest('orders'), { validateOnly })
   const definition = { ...linkRequest('west'), newMirrors: [mirrorRequest('orders')], deletedTopics: new Set<string>() }
   deepEqual((await engine.checkDefinition(definition)).mirrorPreviews, ['orders ends at 3'])
-  deepEqual((await create(true)).warnings, ['orders ends at 3'])
-  deepEqual((await create(false)).warnings, ['orders is not read'])
+  deepEqual(textsOf((await create(true)).warnings), ['orders ends at 3'])
+  deepEqual(textsOf((await create(false)).warnings), ['orders is not read'])
 })
 
 test('the dry runs of a link preview each mirror that auto-creation would add', async t => {
@@ -64,11 +66,11 @@ test('the dry runs of a link preview each mirror that auto-creation would add', 
   ])
   const expected = ['orders ends at 3', 'other ends at 0']
   const changes = [...automatic].map(([name, value]) => ({ name, value, operation: 'SET' as const }))
-  deepEqual((await engine.alterLinkConfigs('west', changes, { validateOnly: true })).warnings, expected)
+  deepEqual(textsOf((await engine.alterLinkConfigs('west', changes, { validateOnly: true })).warnings), expected)
   await engine.deleteLink('west', { force: false, validateOnly: false })
   const request = { ...linkRequest('west'), configs: new Map([...linkRequest('west').configs, ...automatic]) }
   const { warnings } = await engine.createLink(request, { validateOnly: true, validateLink: true })
-  deepEqual(warnings.slice(-2), expected)
+  deepEqual(textsOf(warnings).slice(-2), expected)
   deepEqual(engine.listLinks(), [])
 })
 

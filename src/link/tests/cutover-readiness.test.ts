@@ -3,6 +3,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
+import { coded, textsOf } from '../../core/warnings.ts'
 import type { CutoverRequest } from '../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { CrashingProcess } from '../fakes/crashing-process.ts'
@@ -134,10 +135,13 @@ for (const [when, filter, isUnverified] of [
 
 test('a failover syncs the groups that it can read, and warns of the others without waiting', async () => {
   const fixture = await withOfflineCoordinator()
-  match((await act(fixture, 'failover', true))[0]?.warnings?.join() ?? '', /not possible now .*coordinator is offline/)
+  match(
+    textsOf((await act(fixture, 'failover', true))[0]?.warnings).join(),
+    /not possible now .*coordinator is offline/,
+  )
   const startMs = fixture.clock.nowMs()
   const [row] = await act(fixture, 'failover')
-  match(row?.warnings?.join() ?? '', /final offset sync failed .*coordinator is offline/)
+  match(textsOf(row?.warnings).join(), /final offset sync failed .*coordinator is offline/)
   deepEqual([status(fixture), offsets(fixture), fixture.clock.nowMs() - startMs], ['STOPPED', [1, undefined, 9], 0])
 })
 
@@ -182,7 +186,7 @@ test('a cutover polls for new topics, and names those that stay behind', async (
   await run(fixture, 4)
   const { state, warnings } = fixture.engine.cutovers.describe('west')
   deepEqual([state, status(fixture, 'app-new')], ['COMPLETED', 'STOPPED'])
-  match(warnings.join(), /stay behind: app-late, app-taken, audit\./)
+  match(textsOf(warnings).join(), /stay behind: app-late, app-taken, audit\./)
 })
 
 test('a topic does not stay behind while the link is creating its mirror', async () => {
@@ -216,7 +220,7 @@ test('a promote by pattern polls for new topics, and a dry run and a failover on
       rows.map(row => [row.mirrorTopicName, row.errorCode]),
       topics.map(topic => [topic, null]),
     )
-    match(rows.flatMap(row => row.warnings ?? []).join(), warning)
+    match(rows.flatMap(row => textsOf(row.warnings)).join(), warning)
   }
 })
 
@@ -266,7 +270,7 @@ test('a Stable group that does not commit is not active, and its backlog costs n
   equal(fixture.clock.nowMs(), startMs)
   commitAtSource(fixture, 'slow', { 'orders/0': 1 })
   match(
-    (await act(fixture, 'promote', true))[0]?.warnings?.join() ?? '',
+    textsOf((await act(fixture, 'promote', true))[0]?.warnings).join(),
     /committed at the source in the last minute: slow/,
   )
 })
@@ -317,10 +321,16 @@ test("the destination's warnings about a handover reach both dry runs and the re
   await run(fixture, 1)
   const { handOver } = destination
   const { previewLogs } = handOver
-  handOver.preview = async () => ({ blockers: new Map(), warnings: ['A broker is out of sync'] })
-  handOver.previewLogs = async (...of) => ({ ...(await previewLogs(...of)), warnings: ['Markers remain'] })
+  handOver.preview = async () => ({
+    blockers: new Map(),
+    warnings: coded('BROKER_UNAVAILABLE', 'A broker is out of sync'),
+  })
+  handOver.previewLogs = async (...of) => ({
+    ...(await previewLogs(...of)),
+    warnings: coded('CONTROL_BATCHES', 'Markers remain'),
+  })
   for (const action of ['promote', 'failover'] as const)
-    match((await act(fixture, action, true))[0]?.warnings?.join() ?? '', /A broker is out of sync,Markers remain/)
+    match(textsOf((await act(fixture, action, true))[0]?.warnings).join(), /A broker is out of sync,Markers remain/)
   equal(
     (await report(fixture)).of('mirrors'),
     'WARNING orders: A broker is out of sync\nWARNING orders: Markers remain',
@@ -571,7 +581,7 @@ test('a source whose every request takes longer than the limit on silence is not
   line.roundTripMs = 11_000
   const request = { selection, validateOnly: true }
   const [row] = await during(fixture, fixture.engine.alterMirrors('west', 'promote', request))
-  deepEqual([row?.errorMessage, row?.warnings?.filter(text => /could not be listed/.test(text))], [null, []])
+  deepEqual([row?.errorMessage, textsOf(row?.warnings).filter(text => /could not be listed/.test(text))], [null, []])
 })
 
 const EITHER = /Grant the link's principal \w+ on .*, or remove a DENY ACL that overrides the grant/

@@ -1,8 +1,10 @@
 /**
  * What a cutover shows in its link, events and dry runs, the groups that resume after it, and the deletion of its link.
  */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import type { CutoverRequest } from '../api/engine-api.ts'
 import type { EngineFixture } from '../fakes/engine-fixture.ts'
 import { commitAtSource, mirroring } from '../fakes/groups-fixture.ts'
@@ -38,7 +40,7 @@ test('a link shows the state, topics, block and deadline of its cutover, and is 
   match(cutover.message, /^The cutover of orders is DRAINING\. It set a write block .* It rolls back at .* UTC/)
   deepEqual([health.level, health.reasons.map(({ code }) => code)], ['DEGRADED', ['CUTOVER_IN_PROGRESS']])
   const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: true })
-  match(row?.warnings?.join() ?? '', /part of a cutover that is DRAINING/)
+  match(textsOf(row?.warnings).join(), /part of a cutover that is DRAINING/)
   const { ready, checks } = await fixture.engine.cutovers.check('west', blocking)
   deepEqual([ready, checks[0]?.findings], [false, [{ status: 'FAILED', subject: 'west', message: cutover.message }]])
 
@@ -95,7 +97,7 @@ test('a link whose source is lost during a cutover can be deleted after a failov
   await run(fixture, 10)
   await failover
   const { warnings } = await fixture.engine.deleteLink('west', forced)
-  match(warnings.join(), /write block on orders stays at the source/)
+  match(textsOf(warnings).join(), /write block on orders stays at the source/)
   deepEqual(fixture.engine.listLinks(), [])
 })
 

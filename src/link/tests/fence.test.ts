@@ -2,8 +2,10 @@
  * Mirrors among brokers that others write through: the fence is configuration that has to be kept, and taken off
  * without touching what clients write then.
  */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'
 import { StatusContents } from '../remote/status/status-contents.ts'
@@ -155,7 +157,7 @@ test('partitions that somebody moved to other brokers are given up: the mirror f
   logs[0]?.append(batchAt(3, 1, { producerId: 500n, transactional: true }))
   const [row] = await action(fixture, 'failover')
   equal(row?.errorCode, null)
-  deepEqual(row?.warnings, [
+  deepEqual(textsOf(row?.warnings), [
     "2 of 2 partitions of 'orders' were reassigned away from the Lockstep nodes. Their logs are left unchanged",
     'the kill switch or an operator has already released the topic, so its configs and ACLs are left unchanged',
   ])
@@ -173,7 +175,7 @@ test('a promote waits for what a release needs, and a dry run says it', async ()
     dry?.partitions.map(row => row.waitingFor),
     [null, '1 of 2 in-sync brokers'],
   )
-  deepEqual(dry?.warnings, ['broker 3 does not answer'])
+  deepEqual(textsOf(dry?.warnings), ['broker 3 does not answer'])
   await action(fixture, 'promote')
   await later(fixture)
   equal(view(fixture).reason, 'waiting for partition 1: 1 of 2 in-sync brokers')
@@ -268,7 +270,7 @@ test('the deletion of a link reports the warnings of its failovers, whichever ca
   const deletions = [1, 2].map(() => fixture.engine.deleteLink('west', { force: true, validateOnly: false }))
   for (const { warnings } of await Promise.all(deletions))
     deepEqual(
-      warnings.filter(text => text.includes('keeps a config')),
+      textsOf(warnings).filter(text => text.includes('keeps a config')),
       ['orders: it keeps a config'],
     )
   await fixture.engine.stop()
@@ -277,8 +279,11 @@ test('the deletion of a link reports the warnings of its failovers, whichever ca
 test('a failover and its dry run say that the lag is outdated if the source does not respond', async t => {
   const fixture = await fencedMirror()
   t.after(() => fixture.engine.stop())
-  deepEqual((await action(fixture, 'failover', { validateOnly: true }))[0]?.warnings, [])
+  deepEqual(textsOf((await action(fixture, 'failover', { validateOnly: true }))[0]?.warnings), [])
   fixture.source.requestFailure = { failure: 'tcp', message: 'timed out' }
   for (const validateOnly of [true, false])
-    match(String((await action(fixture, 'failover', { validateOnly }))[0]?.warnings), /lag is as of its last response/)
+    match(
+      String(textsOf((await action(fixture, 'failover', { validateOnly }))[0]?.warnings)),
+      /lag is as of its last response/,
+    )
 })

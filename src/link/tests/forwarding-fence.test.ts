@@ -1,6 +1,8 @@
 /** A mirror's write fence follows whether its link forwards, and the intended compression survives every change. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { FenceAcl } from '../ports/index.ts'
@@ -202,7 +204,7 @@ test('the preflight and a change of the link warn of what would interrupt forwar
   match(String((await properties({ ...FORWARDS, ...readsOnly }))?.message), /selects no WRITE grant/)
   await fixture.engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: true })
   const enable = [{ name: FORWARDING_KEY, operation: 'SET' as const, value: 'true' }]
-  deepEqual((await fixture.engine.alterLinkConfigs('west', enable, { validateOnly: true })).warnings, [
+  deepEqual(textsOf((await fixture.engine.alterLinkConfigs('west', enable, { validateOnly: true })).warnings), [
     'There is no standby.',
   ])
   await fixture.engine.stop()

@@ -1,7 +1,9 @@
 /** The link's side of produce forwarding: its property, the route of each mirror state, and the source's refusals. */
+
 import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
@@ -44,7 +46,7 @@ test('a mirror is routed only while its link forwards, and a paused one is unava
   fixture.source.unwritable.add('orders')
   const change = { name: FORWARDING_KEY, value: 'TRUE', operation: 'SET' } as const
   const { warnings } = await engine.alterLinkConfigs('west', [change], { validateOnly: false })
-  match(warnings.join(), /lacks WRITE on them: orders/)
+  match(textsOf(warnings).join(), /lacks WRITE on them: orders/)
   const { interrupted } = send()
   await act('pause')
   deepEqual([route()?.kind, interrupted.aborted], ['unavailable', true])

@@ -1,6 +1,8 @@
 /** A live source outruns the audits of offset gaps, so keys are checked while the mirror continues. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { data, paused, replicaWith } from '../fakes/compacted-mirror.ts'
 import { SourceError } from '../ports/index.ts'
 
@@ -77,7 +79,7 @@ test('the status and a failover warn of gaps that are not checked yet', async t 
   deepEqual([level, reasons.map(({ code }) => code)], ['DEGRADED', ['TOMBSTONES_AT_RISK']])
   const selection = { names: ['orders'] }
   const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
-  match(row?.warnings?.join() ?? '', /partition 0 have not been checked for lost tombstones/)
+  match(textsOf(row?.warnings).join(), /partition 0 have not been checked for lost tombstones/)
 })
 
 test('a promote waits until the keys are checked', async t => {

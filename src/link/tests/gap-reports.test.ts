@@ -1,6 +1,8 @@
 /** What verify and the status report of a compacted mirror. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { by, data, marker, paused, replicaWith } from '../fakes/compacted-mirror.ts'
 import type { EngineFixture } from '../fakes/engine-fixture.ts'
 
@@ -39,7 +41,7 @@ test('verify starts again if the leader of a compacted partition changes', async
 test('a compacted mirror warns at the pause and before the pause reaches delete.retention.ms', async t => {
   const { fixture, pause, resume } = await paused(t, [data(0, 'a=1')])
   const view = () => fixture.engine.describeMirror('west', 'orders')
-  match(pause?.warnings?.join() ?? '', /Resume it within delete.retention.ms \(10 s\)/)
+  match(textsOf(pause?.warnings).join(), /Resume it within delete.retention.ms \(10 s\)/)
   await fixture.clock.advance(4000)
   equal(view().reason, 'paused on request')
   await fixture.start()

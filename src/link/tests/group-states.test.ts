@@ -3,6 +3,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round } from '../fakes/groups-fixture.ts'
 import { clampedOffset } from '../tasks/groups/plan-group.ts'
@@ -175,7 +176,7 @@ test('a failover warns of groups that it could not sync', async t => {
   commitAtSource(fixture, 'billing', { 'orders/0': 15 })
   commitAtSource(fixture, 'live', { 'orders/0': 1 })
   fixture.cluster.groups.set('live', { offsets: new Map(), hasMembers: true })
-  match((await alter(fixture, 'failover')).warnings?.join() ?? '', /billing \(CLAMPED\), live \(IN_USE\)/)
+  match(textsOf((await alter(fixture, 'failover')).warnings).join(), /billing \(CLAMPED\), live \(IN_USE\)/)
 })
 
 test('a clamped offset reaches the known commit at a failover without the source', async t => {
@@ -212,7 +213,7 @@ test('a silent source delays the failover of 20 topics by 800 ms in total [failo
     groupOffsets?.map(({ state, ageMs }) => [state, ageMs]),
     [['STALE', 800]],
   )
-  match(warnings?.join() ?? '', /final offset sync failed \(no response within 800 ms\)/)
+  match(textsOf(warnings).join(), /final offset sync failed \(no response within 800 ms\)/)
   deepEqual(here(fixture, 'billing'), { 'orders/0': 5 })
 })
 

@@ -1,6 +1,8 @@
 /** A promote warns of recent writes, and records that reach the old source afterwards are reported as stranded. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { batchAt, type EngineFixture } from '../fakes/engine-fixture.ts'
 import { mirroring, round } from '../fakes/groups-fixture.ts'
@@ -18,14 +20,14 @@ const stranded = (fixture: EngineFixture) => fixture.engine.describeMirror('west
 test('a promote warns for a minute after a write, whatever the timestamps of the records', async () => {
   const fixture = await mirroring({})
   await round(fixture)
-  deepEqual((await promote(fixture, true))?.warnings, [])
+  deepEqual(textsOf((await promote(fixture, true))?.warnings), [])
   write(fixture, 0, batchAt(10, 1))
-  match((await promote(fixture, true))?.warnings?.join() ?? '', /"orders" received writes in the last 1 s/)
+  match(textsOf((await promote(fixture, true))?.warnings).join(), /"orders" received writes in the last 1 s/)
   await fixture.mirrorAll()
   await round(fixture)
   equal((await promote(fixture, true))?.sourceLastWriteAgeMs, 30_000)
   await fixture.clock.advance(31_000)
-  deepEqual((await promote(fixture, true))?.warnings, [])
+  deepEqual(textsOf((await promote(fixture, true))?.warnings), [])
   await fixture.engine.stop()
 })
 
@@ -48,7 +50,7 @@ test('stranded records are counted in old and new partitions, through a restart 
   await round(fixture)
   deepEqual([stranded(fixture)?.records, fixture.engine.describeLink('west').strandedMirrors], [907, 1])
   const { warnings } = await fixture.engine.deleteLink('west', { force: false, validateOnly: true })
-  match(warnings.join(), /Records of orders are stranded at the source/)
+  match(textsOf(warnings).join(), /Records of orders are stranded at the source/)
   await fixture.engine.stop()
 })
 

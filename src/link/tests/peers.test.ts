@@ -4,6 +4,7 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
@@ -146,7 +147,7 @@ test('the dry run of a failover warns of a leading node that does not respond, a
   nodes.silent.add(2)
   const [row] = await alter(nodes, 'failover', true)
   equal(row?.errorCode, null)
-  match(row?.warnings?.join() ?? '', /unknown, because node 2 is not responding\. The failover takes over/)
+  match(textsOf(row?.warnings).join(), /unknown, because node 2 is not responding\. The failover takes over/)
   deepEqual(nodes.leaders, [])
   await nodes.stop()
 })

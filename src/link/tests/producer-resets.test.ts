@@ -1,6 +1,8 @@
 /** The reset markers that a mirror in a joined cluster gets when it stops. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
@@ -31,7 +33,7 @@ test('a failover resets the colliding ids after the stop offset, as its dry run 
   for (const validateOnly of [true, false]) {
     const row = await failOver(validateOnly)
     deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset], [3, 6])
-    deepEqual([row?.overlappingProducerIds, row?.warnings], [[4, 9], []])
+    deepEqual([row?.overlappingProducerIds, textsOf(row?.warnings)], [[4, 9], []])
   }
   deepEqual(markers(), expectedMarkers)
   await fixture.engine.stop()
@@ -60,8 +62,8 @@ test('a failover that crashes after a reset marker ends with each marker once an
 test('the node takes the leadership from a Kafka broker to write the markers', async () => {
   const { fixture, log, failOver, markers } = await setUp()
   log.isLedByKafka = true
-  match((await failOver(true))?.warnings?.join() ?? '', /If that fails, the source's producer ids 4, 9 are not reset/)
-  deepEqual([(await failOver())?.warnings, markers()], [[], expectedMarkers])
+  match(textsOf((await failOver(true))?.warnings).join(), /If that fails, the source's producer ids 4, 9 are not reset/)
+  deepEqual([textsOf((await failOver())?.warnings), markers()], [[], expectedMarkers])
   await fixture.engine.stop()
 })
 
@@ -69,7 +71,7 @@ test('if the node cannot take the leadership, the failover completes and names t
   const { fixture, log, failOver, markers } = await setUp()
   log.isLedByKafka = true
   fixture.cluster.fence.copying = 'partition 0 is being copied'
-  match((await failOver())?.warnings?.join() ?? '', /producer ids 4, 9 are not reset/)
+  match(textsOf((await failOver())?.warnings).join(), /producer ids 4, 9 are not reset/)
   deepEqual([fixture.engine.describeMirror('west', 'orders').status, markers()], ['STOPPED', ['9 epoch 0']])
   await fixture.engine.stop()
 })
@@ -84,8 +86,9 @@ test('a forwarded producer takes no offset, and a Kafka leader that cannot recog
     fixture.cluster.fence.copying = isLedByKafka ? 'partition 0 is being copied' : undefined
     for (const validateOnly of [true, false]) {
       const row = await failOver(validateOnly)
-      if (isLedByKafka) match(row?.warnings?.join() ?? '', /the forwarded producers 20 lose their sequence numbers/)
-      else deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, row?.warnings], [5, 8, []])
+      if (isLedByKafka) match(textsOf(row?.warnings).join(), /the forwarded producers 20 lose their sequence numbers/)
+      else
+        deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, textsOf(row?.warnings)], [5, 8, []])
     }
     await fixture.engine.stop()
   }

@@ -1,6 +1,8 @@
 /** Promote: nothing is missing when a mirror becomes writable, and while something is it says what. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
 async function mirroring(...topics: string[]): Promise<EngineFixture> {
@@ -280,12 +282,12 @@ test('dry runs and a failover name the source partitions that the mirror lacks',
   const fixture = await mirroring('orders', 'payments')
   fixture.source.growTopic('orders', 3)
   const missing = /partitions 1 to 2 of source topic "orders"/
-  match((await promote(fixture, ['orders'], { validateOnly: true }))[0]?.warnings?.join() ?? '', missing)
+  match(textsOf((await promote(fixture, ['orders'], { validateOnly: true }))[0]?.warnings).join(), missing)
   for (const validateOnly of [true, false]) {
     const selection = { names: ['orders', 'payments'] }
     const [orders, payments] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly })
-    match(orders?.warnings?.join() ?? '', missing)
-    ok(!payments?.warnings?.join().includes('leaves out'))
+    match(textsOf(orders?.warnings).join(), missing)
+    ok(!textsOf(payments?.warnings).join().includes('leaves out'))
   }
   await fixture.engine.stop()
 })
@@ -303,6 +305,6 @@ test('partitions that cannot be created hold a promote, and a failover names the
   fixture.source.failure = { failure: 'tcp', message: 'connection refused' }
   const request = { selection: { names: ['orders'] }, validateOnly: false }
   const [row] = await fixture.engine.alterMirrors('west', 'failover', request)
-  match(row?.warnings?.join() ?? '', /leaves out partition 1 of source topic "orders"/)
+  match(textsOf(row?.warnings).join(), /leaves out partition 1 of source topic "orders"/)
   await fixture.engine.stop()
 })

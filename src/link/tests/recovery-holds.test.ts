@@ -1,6 +1,8 @@
 /** What a recovery point holds back in the mirrors: the deletion of records, and the records of progress topics. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
@@ -46,7 +48,10 @@ test('a failover warns if the records of its recovery point were deleted after t
   await fixture.pass(40)
   for (const validateOnly of [true, false]) {
     const { warnings = [] } = await fixture.failOver({ validateOnly, useRecoveryPoint: true })
-    match(warnings.join('\n'), /^These groups cannot return to the recovery point, .*: billing\. Output .* again\.$/)
+    match(
+      textsOf(warnings).join('\n'),
+      /^These groups cannot return to the recovery point, .*: billing\. Output .* again\.$/,
+    )
   }
 })
 
@@ -54,7 +59,7 @@ test('a failover warns if the restored retention can delete the kept records', a
   const fixture = await purgedWhileLagging()
   const isWarned = async (keepRetention = false) => {
     const { warnings = [] } = await fixture.failOver({ validateOnly: true, keepRetention })
-    return /retention of 'orders' can delete the records that its groups are to repeat/.test(warnings.join())
+    return /retention of 'orders' can delete the records that its groups are to repeat/.test(textsOf(warnings).join())
   }
   equal(await isWarned(), false)
   for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.bytesAtRisk = 5
@@ -199,7 +204,7 @@ test('a progress topic does not pass a topic that was just failed over', async (
 test('a dry run warns of a progress topic that it would leave waiting', async () => {
   const fixture = await RecoveryFixture.start(PROGRESS, ['connect-offsets'])
   const warningsOf = async (...names: string[]) =>
-    (await fixture.failOver({ validateOnly: true }, names)).warnings?.join()
+    textsOf((await fixture.failOver({ validateOnly: true }, names)).warnings).join()
   match((await warningsOf('orders')) ?? '', /these progress topics wait for .*: connect-offsets\./)
   equal(await warningsOf('orders', 'invoices', 'connect-offsets'), '')
 })
@@ -220,11 +225,11 @@ test('the property is suggested for a topic that looks like the offsets topic of
   for (const topic of ['connect-offsets', 'my_connect_offsets', 'dbz_offsets', 'carbon-offsets', 'connect-configs']) {
     fixture.source.addTopic(topic, 1)
     const { warnings } = await fixture.engine.createMirror('west', mirrorRequest(topic))
-    if (warnings.some(text => text.includes('mirror.progress.topics'))) suggested.push(topic)
+    if (textsOf(warnings).some(text => text.includes('mirror.progress.topics'))) suggested.push(topic)
   }
   deepEqual(suggested, ['connect-offsets', 'my_connect_offsets'])
   const request = { selection: { names: ['connect-offsets'] }, validateOnly: true }
   const [row] = await fixture.engine.alterMirrors('west', 'failover', request)
-  match(row?.warnings?.join() ?? '', /Add it to the link property mirror\.progress\.topics/)
-  match(row?.warnings?.join() ?? '', /does not mirror: misspelled\./)
+  match(textsOf(row?.warnings).join(), /Add it to the link property mirror\.progress\.topics/)
+  match(textsOf(row?.warnings).join(), /does not mirror: misspelled\./)
 })

@@ -1,6 +1,8 @@
 /** A failover returns the groups to the newest point at which their output was mirrored. */
+
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -19,7 +21,7 @@ async function lagging(configs?: Record<string, string>, more?: readonly string[
 }
 
 const repeats = (row: AlterMirrorRow) => row.groupOffsets?.map(each => [each.group, each.repeatedRecords])
-const warnings = (row: AlterMirrorRow) => row.warnings?.join('\n') ?? ''
+const warnings = (row: AlterMirrorRow) => textsOf(row.warnings).join('\n')
 
 function commitMarker(fixture: RecoveryFixture, topic: string, producerId: bigint) {
   const partition = fixture.partition(topic)
@@ -56,7 +58,7 @@ test('on a healthy link, the groups get the commits of the final sync', async ()
   fixture.work(50)
   await fixture.mirrorAll()
   for (const row of [await fixture.failOver({ validateOnly: true }), await fixture.failOver()])
-    deepEqual([repeats(row), row.warnings, row.recovery?.heldBackBy], [[['billing', 0]], [], []])
+    deepEqual([repeats(row), textsOf(row.warnings), row.recovery?.heldBackBy], [[['billing', 0]], [], []])
   equal(fixture.offsetOf(), 150)
 })
 
@@ -122,7 +124,7 @@ test('a clean election in an idle topic holds no recovery point back, even after
   await fixture.engine.alterMirrors('west', 'failover', request)
   commitAtSource(fixture, 'billing', { 'orders/0': fixture.write('orders', 5) })
   await fixture.pass(65)
-  deepEqual([(await fixture.failOver({}, ['orders'])).warnings, fixture.offsetOf()], [[], 105])
+  deepEqual([textsOf((await fixture.failOver({}, ['orders'])).warnings), fixture.offsetOf()], [[], 105])
 })
 
 test('a dry run counts the commits that the final sync would read', async () => {
@@ -230,7 +232,7 @@ test('the forced deletion of a link rewinds the groups too', async () => {
   const fixture = await lagging()
   for (const validateOnly of [true, false]) {
     const report = await fixture.engine.deleteLink('west', { force: true, validateOnly })
-    match(report.warnings.join('\n'), /^orders: Groups resume from the recovery point of .*: invoices\.$/m)
+    match(textsOf(report.warnings).join('\n'), /^orders: Groups resume from the recovery point of .*: invoices\.$/m)
   }
   equal(fixture.offsetOf(), 100)
 })
@@ -463,7 +465,7 @@ test('the forced deletion of a link names the transactions that it may have spli
   await fixture.mirrorAll()
   const report = await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
   match(
-    report.warnings.join('\n'),
+    textsOf(report.warnings).join('\n'),
     /^orders: .* may be split: 7 \(partition 0, last offset 101, aborted from 100\)\.$/m,
   )
 })

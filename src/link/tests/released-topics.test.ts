@@ -1,6 +1,8 @@
 /** A topic that the kill switch has released belongs to its users. The nodes change neither its configs nor its ACLs. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
@@ -42,7 +44,7 @@ test('a failover changes nothing, and reports the DENY like its dry run', async 
   for (const log of topic.logs) log.bytesAtRisk = 1000
   for (const validateOnly of [true, false]) {
     const [row] = await failOver(fixture, validateOnly)
-    match(String(row?.warnings), /configs and ACLs are left unchanged.*has a DENY WRITE/)
+    match(String(textsOf(row?.warnings)), /configs and ACLs are left unchanged.*has a DENY WRITE/)
     equal(row?.retentionBytesAtRisk, 0)
   }
   await assertUnchanged()

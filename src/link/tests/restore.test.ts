@@ -1,6 +1,8 @@
 /** Bidirectional links and truncate-and-restore: a former source becomes the mirror of the cluster that took over. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 
@@ -81,7 +83,7 @@ test('what is cut off is exported first where that is asked for, and the mirror 
   const tail = fixture.east.cluster.topicNamed('orders')?.logs[0]?.batches.at(-1)?.bytes
   const [row] = await restore(fixture.east, ['orders'], { exportDivergent: true, paused: true })
   equal(row?.errorCode, null)
-  match(row?.warnings?.join() ?? '', /exports the records to orders\/0\/8$/)
+  match(textsOf(row?.warnings).join(), /exports the records to orders\/0\/8$/)
   await fixture.pass(2000)
   equal(fixture.east.status('orders'), 'PAUSED')
   equal(fixture.east.end('orders'), 8)

@@ -1,6 +1,8 @@
 /** The time in which the nodes of a joined cluster keep leading a stopped mirror for its forwarded producers. */
+
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -68,7 +70,7 @@ test('each partition stays on the nodes until its producers have written five ba
       [0, 1],
     ],
   )
-  for (const text of [row?.warnings?.join() ?? '', reason()])
+  for (const text of [textsOf(row?.warnings).join(), reason()])
     match(text, /Lockstep nodes lead .?orders.? for up to 300 s/)
   write(0, 1, 2, 3, 4, 5)
   write(1, 1, 2, 3, 4)
@@ -151,7 +153,7 @@ test('the window ends without a reassignment when another link mirrors the topic
 
 test('a link without a window gives the topic to the brokers at once', async () => {
   const { fixture, row, kept, isOpen } = await failedOver({ 'mirror.produce.forwarding.retry.window.ms': '0' })
-  deepEqual([kept(), isOpen(), row?.warnings], [[], false, []])
+  deepEqual([kept(), isOpen(), textsOf(row?.warnings)], [[], false, []])
   await fixture.engine.stop()
 })
 
@@ -159,7 +161,7 @@ test('the deletion of the link waits for the producers, and warns if it ends the
   for (const isSilent of [true, false]) {
     const { fixture, kept, write, wait } = await failedOver()
     const remove = async (validateOnly: boolean) =>
-      (await fixture.engine.deleteLink('west', { force: false, validateOnly })).warnings.join()
+      textsOf((await fixture.engine.deleteLink('west', { force: false, validateOnly })).warnings).join()
     match(await remove(true), /ends the retry window of .*orders/)
     const deleted = remove(false)
     await wait(5)

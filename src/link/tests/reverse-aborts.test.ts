@@ -1,6 +1,8 @@
 /** Reverses that are given up from either side, with the other one and without it. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { mirroredPeers, openTransaction, responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
 
@@ -13,7 +15,10 @@ test('a reverse that is withdrawn at the source leaves it writable, and the mirr
   await fixture.pass(4000)
   deepEqual(states(fixture), ['PENDING_SYNCHRONIZE', 'PENDING_MIRROR'])
   const row = await responded(fixture, runAction(fixture.east, 'failover'))
-  deepEqual([row?.errorMessage, row?.warnings], [null, ['This topic is writable again, and the reverse is cancelled.']])
+  deepEqual(
+    [row?.errorMessage, textsOf(row?.warnings)],
+    [null, ['This topic is writable again, and the reverse is cancelled.']],
+  )
   await fixture.pass(2000)
   deepEqual(states(fixture), ['ACTIVE', undefined])
   deepEqual(writable(fixture), [false, true])
@@ -31,7 +36,7 @@ test('a failover of the mirror in the middle of a reverse leaves the source clos
   await fixture.pass(4000)
   deepEqual(states(fixture), ['PENDING_SYNCHRONIZE', 'PENDING_MIRROR'])
   const taken = await responded(fixture, runAction(west, 'failover'))
-  match(taken?.warnings?.[0] ?? '', /^This topic becomes writable\. The remote topic stays read-only/)
+  match(textsOf(taken?.warnings)[0] ?? '', /^This topic becomes writable\. The remote topic stays read-only/)
   await fixture.pass(4000)
   deepEqual(states(fixture), ['STOPPED', 'PENDING_MIRROR'])
   deepEqual(writable(fixture), [true, false])
@@ -50,7 +55,7 @@ test('a failover of the mirror waits until the source has closed, where that ans
   const { west } = fixture
   await runAction(west, 'reverse-and-start-mirror')
   const row = await responded(fixture, runAction(west, 'failover'))
-  match(row?.warnings?.[0] ?? '', /stays read-only/)
+  match(textsOf(row?.warnings)[0] ?? '', /stays read-only/)
   await fixture.pass(4000)
   // It had everything, so that nothing has to be restored.
   deepEqual(states(fixture), ['STOPPED', 'ACTIVE'])
@@ -65,7 +70,7 @@ test('a failover without the other side says that both may be writable, keeps wh
   await fixture.pass(4000)
   west.asSource.failure = truncation
   const row = await responded(fixture, runAction(east, 'failover'))
-  match(row?.warnings?.[0] ?? '', /The remote topic may also be writable/)
+  match(textsOf(row?.warnings)[0] ?? '', /The remote topic may also be writable/)
   equal(east.status('orders'), 'STOPPED')
   deepEqual(
     east.engine.describeMirror('twin', 'orders').stopPoints.map(({ stopOffset }) => stopOffset),
@@ -94,7 +99,7 @@ test('a mirror that is failed over without its source is a fork, which a restore
   await fixture.pass(4000)
   east.asSource.failure = truncation
   const row = await responded(fixture, runAction(west, 'failover'))
-  match(row?.warnings?.[0] ?? '', /may also be writable/)
+  match(textsOf(row?.warnings)[0] ?? '', /may also be writable/)
   ok(west.engine.describeHistory('twin', 'orders').some(({ event }) => event === 'fork'))
   equal(west.engine.incidentCounts().get('fork'), 1)
   east.asSource.failure = undefined
@@ -172,7 +177,7 @@ test('a link that is deleted at the mirror, and created again, leaves the source
     west.write('orders', batchAt(west.end('orders') ?? 0, 2))
     const options = { validateOnly: isRequested }
     const [reported] = await runAction(east, 'failover', options)
-    match(reported?.warnings?.[0] ?? '', /may also be writable \(its former mirror is a writable topic/)
+    match(textsOf(reported?.warnings)[0] ?? '', /may also be writable \(its former mirror is a writable topic/)
     if (!isRequested) {
       deepEqual(writable(fixture), [true, true])
       equal(east.engine.incidentCounts().get('fork'), 1)
@@ -208,7 +213,7 @@ test('a failover of a mirror that failed in the middle of a reverse says which c
     if (isKept) await responded(fixture, runAction(east, 'failover'))
     for (const validateOnly of [true, false]) {
       const [row] = await runAction(west, 'failover', { validateOnly })
-      match(row?.warnings?.[0] ?? '', isKept ? /may also be writable \(it was failed over\)/ : /stays read-only/)
+      match(textsOf(row?.warnings)[0] ?? '', isKept ? /may also be writable \(it was failed over\)/ : /stays read-only/)
     }
     deepEqual(writable(fixture), [true, isKept])
     await fixture.stop()
@@ -224,8 +229,8 @@ test('a dry run of a failover in a reverse that has just begun says what comes o
   await runAction(west, 'reverse-and-start-mirror')
   const [dry] = await runAction(west, 'failover', { validateOnly: true })
   const real = await responded(fixture, runAction(west, 'failover'))
-  equal(dry?.warnings?.[0], real?.warnings?.[0])
-  match(real?.warnings?.[0] ?? '', /stays read-only/)
+  equal(textsOf(dry?.warnings)[0], textsOf(real?.warnings)[0])
+  match(textsOf(real?.warnings)[0] ?? '', /stays read-only/)
   await fixture.stop()
 })
 
@@ -244,7 +249,7 @@ test('a source whose half of the link is paused is waited for with that reason, 
   match(west.engine.describeMirror('twin', 'orders').reason ?? '', /is blocked: it is paused there$/)
   for (const validateOnly of [true, false]) {
     const row = await responded(fixture, runAction(west, 'failover', { validateOnly }))
-    match(row?.warnings?.[0] ?? '', /may also be writable \(it is paused there\)/)
+    match(textsOf(row?.warnings)[0] ?? '', /may also be writable \(it is paused there\)/)
   }
   deepEqual(writable(fixture), [true, true])
   await fixture.stop()

@@ -2,8 +2,10 @@
  * Reverses whose source is led by others, who let clients write: a copy is made first, then they are kept out, and
  * whatever happens the source is taken over or given back as it was.
  */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import type { PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
@@ -88,7 +90,7 @@ test('it is given back while it is copied, and when it is closed', async () => {
     equal(isFenced(east), copying === undefined)
     const row = await responded(fixture, runAction(east, 'failover'))
     deepEqual(
-      [row?.errorMessage, row?.warnings],
+      [row?.errorMessage, textsOf(row?.warnings)],
       [null, ['This topic is writable again, and the reverse is cancelled.']],
     )
     await fixture.pass(2000)
@@ -108,7 +110,7 @@ test('a mirror that is failed over has the source closed at once, however long a
     await fixture.pass(100, 100)
     ok(!west.isWritable('orders') || isFenced(east))
   }
-  match((await responded(fixture, response))?.warnings?.[0] ?? '', /stays read-only/)
+  match(textsOf((await responded(fixture, response))?.warnings)[0] ?? '', /stays read-only/)
   deepEqual(states(fixture), ['STOPPED', 'PENDING_MIRROR'])
   east.cluster.fence.copying = undefined
   await fixture.pass(4000)
@@ -125,7 +127,7 @@ test('without the other side it is given back as a fork, while it is copied and 
     await fixture.pass(4000)
     west.asSource.failure = truncation
     const row = await responded(fixture, runAction(east, 'failover'))
-    match(row?.warnings?.[0] ?? '', /The remote topic may also be writable/)
+    match(textsOf(row?.warnings)[0] ?? '', /The remote topic may also be writable/)
     equal(east.status('orders'), 'STOPPED')
     assertGivenBack(fixture)
     east.write('orders', batchAt(4, 2))

@@ -1,6 +1,8 @@
 /** Reverse: a mirror and its source change roles. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import type { PeerCluster } from '../fakes/peer-clusters.ts'
@@ -106,7 +108,7 @@ test('a dry run of a reverse warns if it cannot count the open transactions', as
   const fixture = await mirroredPeers()
   fixture.east.asSource.producersError = new SourceError('authorization', 'denied')
   const [row] = await runAction(fixture.west, 'reverse-and-start-mirror', { validateOnly: true })
-  match(row?.warnings?.join() ?? '', /open transactions at the source is unknown \(denied\)/)
+  match(textsOf(row?.warnings).join(), /open transactions at the source is unknown \(denied\)/)
   await fixture.stop()
 })
 
@@ -167,7 +169,7 @@ test('a reverse says on both sides that the source cannot read of it, and goes o
   await fixture.pass(20_000, 1000)
   for (const validateOnly of [true, false]) {
     const [row] = await runAction(west, 'reverse-and-start-mirror', { validateOnly })
-    match(row?.warnings?.join() ?? '', /^The reverse waits while .* is not authorized to read __lockstep_status/)
+    match(textsOf(row?.warnings).join(), /^The reverse waits while .* is not authorized to read __lockstep_status/)
   }
   await fixture.pass(20_000)
   deepEqual(states(fixture), ['PENDING_SYNCHRONIZE', undefined])

@@ -1,7 +1,9 @@
 /** Schema sync in the engine: which subjects are locked when, and what promotes, cutovers and failovers do. */
+
 import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { LinkConfigs, parseLinkConfigs } from '../config/link-configs.ts'
 import { topicOfSubject } from '../config/schema-settings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -118,7 +120,7 @@ test('a missing schema blocks the promote of its topic only, and a shared one bl
   const fixture = await linked()
   fixture.registries.conflicts.add('orders-value')
   const preview = await act(fixture, 'promote', 'orders', true)
-  match(preview?.warnings?.join() ?? '', /waits for schema sync: subject orders-value: id 7 is taken/)
+  match(textsOf(preview?.warnings).join(), /waits for schema sync: subject orders-value: id 7 is taken/)
   equal(preview?.partitions[0]?.waitingFor, 'schema sync')
   deepEqual([mirror(fixture).health.level, mirror(fixture, 'payments').health.level], ['DEGRADED', 'HEALTHY'])
   fixture.registries.conflicts.add('com.acme.Address')
@@ -177,7 +179,7 @@ test('after a restart without registries, a failover reports the age, and the re
   await round(fixture, 99_000)
   await fixture.start()
   const row = await act(fixture, 'failover', 'orders')
-  match(row?.warnings?.join() ?? '', /last complete schema sync began 100 s ago/)
+  match(textsOf(row?.warnings).join(), /last complete schema sync began 100 s ago/)
   deepEqual([mirror(fixture).status, states(fixture)], ['STOPPED', ['UNKNOWN', 'PENDING_RELEASE', 'UNKNOWN']])
   fixture.registries.outages.delete('destination')
   await round(fixture)
@@ -222,7 +224,10 @@ test('an excluded subject is released, and the context cannot change under locke
   deepEqual([locked(fixture), states(fixture).length], [['orders-value', 'payments-value'], 2])
   await rejects(set(fixture, 'schema.sync.destination.context', 'west'), /has locked 2 subject/)
   fixture.registries.outages.set('destination', 'hangs')
-  match((await set(fixture, 'schema.sync.destination.url', 'http://other')).warnings.join(), /stay in IMPORT mode/)
+  match(
+    textsOf((await set(fixture, 'schema.sync.destination.url', 'http://other')).warnings).join(),
+    /stay in IMPORT mode/,
+  )
   deepEqual(states(fixture), ['UNKNOWN', 'UNKNOWN'])
 })
 
@@ -268,7 +273,7 @@ test('a link with locked subjects is deleted only with force while its registry 
   for (const topic of ['orders', 'payments']) await act(fixture, 'failover', topic)
   await rejects(fixture.engine.deleteLink('west', { force: false, validateOnly: false }), /could not release/)
   const { warnings } = await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
-  match(warnings.join(), /com.acme.Address.* stay in IMPORT mode/)
+  match(textsOf(warnings).join(), /com.acme.Address.* stay in IMPORT mode/)
 })
 
 test('recording the time of a sync starts no other task', async () => {

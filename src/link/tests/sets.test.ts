@@ -3,6 +3,7 @@
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { batchAt, EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, syncing } from '../fakes/groups-fixture.ts'
 import { sampleMirror } from '../fakes/sample-records.ts'
@@ -140,7 +141,7 @@ test('a failover and its dry run warn that the lag of a paused mirror is out of 
   for (const validateOnly of [true, false]) {
     const rows = await fixture.engine.alterMirrors('west', 'failover', { selection: { pattern: '.' }, validateOnly })
     deepStrictEqual(
-      rows.map(({ warnings }) => /was paused/.test(String(warnings))),
+      rows.map(({ warnings }) => /was paused/.test(String(textsOf(warnings)))),
       [true, false],
     )
   }

@@ -1,7 +1,9 @@
 /** What a cluster publishes of its mirrors: always what the state says, through kills, and what others make of it. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '../../core/uuid.ts'
+import { textsOf } from '../../core/warnings.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { StateRecord } from '../ports/index.ts'
@@ -198,7 +200,7 @@ test('a chain is told on by who mirrors a mirror, and configs come from what is 
   await second.start()
   await second.engine.createLink(linkRequest('chain'), all)
   const { warnings } = await second.engine.createMirror('chain', mirrorRequest('orders'))
-  deepEqual(warnings, [], 'the chain ends at plain Kafka')
+  deepEqual(textsOf(warnings), [], 'the chain ends at plain Kafka')
   await publishes(second)
   deepEqual(
     orders(second).chain.map(({ clusterId }) => clusterId),
@@ -223,7 +225,7 @@ test('a loop that comes to be later is told by the task, and a mirror that would
   // Nothing is published yet when it is created.
   second.source.addTopic('__lockstep_status', 1)
   const { warnings } = await second.engine.createMirror('back', mirrorRequest('orders'))
-  match(warnings.join(), /Not checked for loops: the remote cluster publishes no __lockstep_status/)
+  match(textsOf(warnings).join(), /Not checked for loops: the remote cluster publishes no __lockstep_status/)
   const task = () => second.engine.describeLink('back').tasks.find(({ name }) => name === 'ChainCheck')
   const first = new EngineFixture()
   await first.start()
@@ -251,7 +253,9 @@ test('a loop that comes to be later is told by the task, and a mirror that would
   await publishes(first)
   showStatus(second, first)
   deepEqual(
-    (await second.engine.createMirror('back', mirrorRequest('orders'))).warnings.filter(text => /loops/.test(text)),
+    textsOf((await second.engine.createMirror('back', mirrorRequest('orders'))).warnings).filter(text =>
+      /loops/.test(text),
+    ),
     [],
   )
   await first.engine.stop()

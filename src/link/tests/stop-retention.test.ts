@@ -2,8 +2,10 @@
  * A stop never applies a shorter retention than the source's unless the link asks for that, and dry runs show the bytes
  * at risk.
  */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { withoutWriteFence } from '../config/translate-topic-configs.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
@@ -60,7 +62,7 @@ for (const joined of [false, true]) {
     const { fixture, act } = await mirroring(t, { joined })
     equal((await act('promote', true))?.retentionBytesAtRisk, 1000)
     const { warnings } = await fixture.engine.deleteLink('west', { force: true, validateOnly: true })
-    match(warnings.join(), /Retention deletes 1000 bytes/)
+    match(textsOf(warnings).join(), /Retention deletes 1000 bytes/)
   })
 }
 

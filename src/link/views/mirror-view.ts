@@ -2,6 +2,7 @@
 
 import { mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { coded, warned } from '../../core/warnings.ts'
 import type {
   AlterMirrorRow,
   LinkView,
@@ -29,6 +30,7 @@ import {
   worstLag,
 } from './lag-view.ts'
 import { splitTransactionsOf } from './recovery-view.ts'
+import { isInRetryWindow, retryWindowNotice } from './retry-window-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
 import { produceTraffic } from './traffic-view.ts'
 
@@ -113,7 +115,7 @@ export function shownMirror(
     linkName: context.desired.link(record.linkId)?.name ?? record.linkId,
     mirrorTopicName: record.mirrorTopic,
     status,
-    reason: reasonOf(record, live, { status, health }),
+    reason: reasonOf(context, record, live, { status, health }),
     health,
   }
 }
@@ -125,12 +127,11 @@ export function withHealth(context: ViewParts, linkName: string, row: AlterMirro
   if (record) {
     const cutover = runningCutoverText(link.cutover, row.mirrorTopicName)
     const health = healthOf(context, record, liveOf(context, record))
-    return { ...row, health, ...(cutover && { warnings: [...(row.warnings ?? []), cutover] }) }
+    return warned({ ...row, health }, coded('ACTION_PENDING', cutover))
   }
   // A topic that is to be restored has no health yet.
   const blocker = context.destination.stateBlocker?.()
-  if (blocker === undefined) return row
-  return { ...row, warnings: [...(row.warnings ?? []), `The action cannot be recorded: ${blocker}.`] }
+  return warned(row, coded('ACTION_PENDING', blocker && `The action cannot be recorded: ${blocker}.`))
 }
 
 /** Newest entry first. */
@@ -225,6 +226,7 @@ const advisories: ReadonlySet<HealthCode> = new Set([
 
 /** The released field `reason`: why the mirror is in its state, or what keeps an active one from mirroring. */
 function reasonOf(
+  { desired }: ViewParts,
   record: MirrorRecord,
   live: Live,
   { status, health: { reasons } }: Pick<MirrorView, 'status' | 'health'>,
@@ -235,7 +237,8 @@ function reasonOf(
     ? (ofLink ?? reasons.find(({ code }) => !advisories.has(code))?.message)
     : pendingReason(record, live)
   const risk = reasons.find(({ code }) => code === 'TOMBSTONES_AT_RISK')?.message
-  return [cause, risk].filter(text => typeof text === 'string').join('; ') || null
+  const notice = isInRetryWindow(record) && retryWindowNotice(desired, record.linkId, [record.mirrorTopic])
+  return [cause, risk, notice].filter(text => typeof text === 'string').join('; ') || null
 }
 
 /** Describes a mirror's reverse, with the last status read from the peer. */

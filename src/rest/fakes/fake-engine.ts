@@ -5,6 +5,7 @@ import type { Finding } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
+import type { Warning } from '../../core/warnings.ts'
 import type {
   AlterMirrorRow,
   CreateLinkRequest,
@@ -117,7 +118,7 @@ export class FakeEngine implements LinkEngine {
 
   async deleteLink(name: string, options: { force: boolean; validateOnly: boolean }) {
     this.#record('deleteLink', name, options)
-    return { failedOver: options.force ? ['orders'] : [], warnings: [] as string[] }
+    return { failedOver: options.force ? ['orders'] : [], warnings: [] as Warning[] }
   }
 
   async createMirror(link: string, request: CreateMirrorRequest) {

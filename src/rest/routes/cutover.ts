@@ -1,5 +1,6 @@
 /** A link's cutover: check readiness, begin, describe, abort and unblock. */
 
+import { textsOf } from '../../core/warnings.ts'
 import type { CutoverRequest, CutoverView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { fromView, resource } from '../from-view.ts'
@@ -100,6 +101,8 @@ const cutoverData = (view: CutoverView, base: string, link: string): CutoverData
     ...view,
     ...resource('KafkaCutover', `${base}/links/${link}/cutover`),
     linkName: link,
+    warnings: textsOf(view.warnings),
+    warningCodes: view.warnings.map(({ code }) => code),
     timeWithoutWritersMs: view.writableMs < 0 ? null : view.writableMs - view.writesEndedMs,
     strandedRecords: view.strandedRecords < 0 ? null : view.strandedRecords,
     topics: view.topics.map(topic => ({ ...topic, mirrorTopicName: topic.mirrorTopic })),

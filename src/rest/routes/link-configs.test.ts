@@ -53,7 +53,7 @@ test('a report says what was cleared with a change', async () => {
   const payload = { data: [{ name: 'acl.sync.enable', value: 'false' }] }
   const url = `${BASE}/links/west/configs:alter?report=true`
   const response = await fixture.app.inject({ method: 'PUT', url, payload })
-  deepStrictEqual(response.json(), { warnings: [], cleared_configs: ['acl.filters'] })
+  deepStrictEqual(response.json(), { warnings: [], warning_codes: [], cleared_configs: ['acl.filters'] })
 })
 
 test('one property is described, set and reset under its own address', async () => {

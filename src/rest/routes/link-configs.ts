@@ -1,4 +1,5 @@
 /** Properties of links. */
+
 import { Type } from 'typebox'
 import type { AlterLinkReport, LinkConfigChange, LinkConfigView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
@@ -13,6 +14,7 @@ import {
   LinkReport,
   SetLinkConfigBody,
 } from '../schemas/links.ts'
+import { warningData } from './warning-data.ts'
 
 const operation = operationsOf('links')
 const ROOT = '/kafka/v3/clusters/:cluster_id/links/:link_name/configs'
@@ -114,7 +116,7 @@ function singleRoutes(app: RestApp, context: RestContext): void {
 }
 
 const reportData = ({ warnings, cleared }: AlterLinkReport): LinkReport => ({
-  warnings: [...warnings],
+  ...warningData(warnings),
   cleared_configs: [...cleared],
 })
 

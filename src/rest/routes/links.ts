@@ -1,6 +1,8 @@
 /** Link operations. */
+
 import { Type } from 'typebox'
 import { uuidToHex } from '../../core/uuid.ts'
+import { coded } from '../../core/warnings.ts'
 import type { CreateLinkRequest, LinkView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
@@ -10,6 +12,7 @@ import { CreateLinkBody, LinkData, LinkDataList, LinkReport } from '../schemas/l
 import { cutoverSummaryData } from './cutover-status.ts'
 import { lagFieldsOf } from './lag-fields.ts'
 import { schemaSyncData } from './link-subjects.ts'
+import { warningData } from './warning-data.ts'
 
 const operation = operationsOf('links')
 const ROOT = '/kafka/v3/clusters/:cluster_id/links'
@@ -76,7 +79,7 @@ function changeRoutes(app: RestApp, context: RestContext): void {
       })
       if (query.report !== 'true') return reply.status(204).send(null)
       return reply.send({
-        warnings: result.warnings.concat(context.guarantee ?? []),
+        ...warningData([...result.warnings, ...coded('MODE_LIMIT', context.guarantee)]),
         cluster_link_id: result.linkId,
       } satisfies LinkReport)
     },
@@ -100,7 +103,7 @@ function changeRoutes(app: RestApp, context: RestContext): void {
         validateOnly: request.query.validate_only === 'true',
       })
       if (request.query.report !== 'true') return reply.status(200).type('application/json').serializer(String).send('')
-      return reply.send({ warnings: [...report.warnings], failed_over: [...report.failedOver] } satisfies LinkReport)
+      return reply.send({ ...warningData(report.warnings), failed_over: [...report.failedOver] } satisfies LinkReport)
     },
   )
 }

@@ -1,4 +1,5 @@
 /** Mirrors and the results of their actions as REST responses. */
+import { textsOf } from '../../core/warnings.ts'
 import type { AlterMirrorRow, MirrorHealth, MirrorLagView, MirrorView } from '../../link/api/engine-api.ts'
 import { fromView, resource } from '../from-view.ts'
 import { AlterMirrorsData, type AlterRow, MirrorData } from '../schemas/mirrors.ts'
@@ -53,6 +54,7 @@ export function alterData(
     sourceLastWriteAgeMs: row.sourceLastWriteAgeMs,
     retentionBytesAtRisk: row.retentionBytesAtRisk,
     overlappingProducerIds,
-    warnings,
+    warnings: textsOf(warnings),
+    warningCodes: warnings.map(({ code }) => code),
   })
 }

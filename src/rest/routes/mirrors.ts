@@ -23,8 +23,10 @@ import {
   MirrorDataList,
   MirrorStateChangeList,
 } from '../schemas/mirrors.ts'
+import { warningFields } from '../schemas/warnings.ts'
 import { lagFieldsOf } from './lag-fields.ts'
 import { alterData, mirrorData } from './mirror-responses.ts'
+import { warningData } from './warning-data.ts'
 
 const operation = operationsOf('mirrors')
 const ROOT = '/kafka/v3/clusters/:cluster_id/links/:link_name/mirrors'
@@ -128,7 +130,7 @@ function createRoute(app: RestApp, context: RestContext): void {
           { additionalProperties: false },
         ),
         response: {
-          200: Type.Object({ mirror_topic_name: Type.String(), warnings: Type.Array(Type.String()) }),
+          200: Type.Object({ mirror_topic_name: Type.String(), ...warningFields }),
           204: Type.Null(),
           ...commonErrors,
         },
@@ -142,7 +144,7 @@ function createRoute(app: RestApp, context: RestContext): void {
         validateOnly: body.validate_only === true,
       })
       return request.query.report === 'true'
-        ? reply.send({ mirror_topic_name: topic, warnings: [...result.warnings] })
+        ? reply.send({ mirror_topic_name: topic, ...warningData(result.warnings) })
         : reply.status(204).send(null)
     },
   )

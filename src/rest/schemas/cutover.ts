@@ -1,6 +1,8 @@
 /** Requests and responses of a link's cutover and of its readiness report. */
+
 import { type Static, Type } from 'typebox'
 import { item, nullable } from './envelope.ts'
+import { warningFields } from './warnings.ts'
 
 const Milliseconds = Type.Optional(Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }))
 
@@ -37,7 +39,14 @@ export const ReadinessData = item('KafkaCutoverReadiness', {
       /** The worst status of the findings. */
       status: CheckStatus,
       /** The worst come first. A subject is a topic, group, principal or the link. */
-      findings: Type.Array(Type.Object({ status: CheckStatus, subject: Type.String(), message: Type.String() })),
+      findings: Type.Array(
+        Type.Object({
+          status: CheckStatus,
+          subject: Type.String(),
+          message: Type.String(),
+          code: Type.Optional(Type.String()),
+        }),
+      ),
     }),
   ),
 })
@@ -79,7 +88,7 @@ export const CutoverData = item('KafkaCutover', {
   time_without_writers_ms: nullable(Type.Integer()),
   /** Offsets at the source beyond the end offsets. Null if not checked. */
   stranded_records: nullable(Type.Integer()),
-  warnings: Type.Array(Type.String()),
+  ...warningFields,
   /** `end_offsets` is indexed by partition, and empty until the mirror has stopped. */
   topics: Type.Array(Type.Object({ mirror_topic_name: Type.String(), end_offsets: Type.Array(Type.Integer()) })),
 })

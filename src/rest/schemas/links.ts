@@ -1,4 +1,5 @@
 /** Bodies and answers of the link operations. */
+
 import { type Static, Type } from 'typebox'
 import { ConfigChanges } from './configs.ts'
 import { CutoverSummaryData } from './cutover-status.ts'
@@ -8,6 +9,7 @@ import { lagFields } from './lag.ts'
 import { RecoveryPointData } from './recovery.ts'
 import { type LinkState, type MirrorStatus, openState } from './states.ts'
 import { SchemaSyncData } from './subjects.ts'
+import { warningFields } from './warnings.ts'
 
 export const CreateLinkBody = Type.Object(
   {
@@ -118,7 +120,7 @@ export const SetLinkConfigBody = Type.Object({ value: Type.String() }, { additio
 
 /** The answer of changes when `report=true` asks for one. */
 export const LinkReport = Type.Object({
-  warnings: Type.Array(Type.String()),
+  ...warningFields,
   /** Properties that went with the change: filters of a feature that was switched off. */
   cleared_configs: Type.Optional(Type.Array(Type.String())),
   failed_over: Type.Optional(Type.Array(Type.String())),

@@ -7,6 +7,7 @@ import { mirrorHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
 import { FailoverRecoveryData, SplitTransactionsData } from './recovery.ts'
 import { type MirrorStatus, openState } from './states.ts'
+import { warningFields } from './warnings.ts'
 
 export const CreateMirrorBody = Type.Object(
   {
@@ -221,7 +222,7 @@ export const AlterMirrorsData = Type.Object({
   /** failover: producer ids of the source that may have been handed out here too, before the barrier. */
   overlapping_producer_ids: Type.Array(Type.Integer()),
   /** promote, failover: what an operator should know about how the topic becomes writable. */
-  warnings: Type.Array(Type.String()),
+  ...warningFields,
 })
 export type AlterRow = Static<typeof AlterMirrorsData>
 

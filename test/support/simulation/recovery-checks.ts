@@ -2,6 +2,7 @@
  * Judges a failover as an application would. Any record that the source had before a commit may be the output of the
  * committed input. A group may therefore skip an input only if the mirrors have all records from before such a commit.
  */
+import { textsOf } from '../../../src/core/warnings.ts'
 import type { AlterMirrorRow } from '../../../src/link/api/engine-api.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
@@ -38,7 +39,8 @@ export function watchRecovery(fixture: SimulationFixture, topics: readonly strin
     const outputs = records.filter(({ mirrorTopic }) => !fixture.has('progress') || mirrorTopic !== progressTopic)
     for (const { mirrorTopicName, groupOffsets = [], warnings = [] } of stopped) {
       const record = recordOf(mirrorTopicName)
-      if (warnings.some(text => /may be missing|could not be lowered/.test(text))) fixture.count('declaredLosses')
+      if (textsOf(warnings).some(text => /may be missing|could not be lowered/.test(text)))
+        fixture.count('declaredLosses')
       else if (record)
         for (const { group, repeatedRecords } of groupOffsets)
           if (typeof repeatedRecords === 'number' && isLeftToLink(fixture, group, requestedMs))

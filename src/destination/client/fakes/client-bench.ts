@@ -1,6 +1,7 @@
 /**
  * The adapter of client mode on a broker in memory, which appears as two brokers. A test can change their responses.
  */
+
 import type { TestContext } from 'node:test'
 import { clientOf, TestNode } from '../../../broker/fakes/test-node.ts'
 import { type KafkaClient, openKafkaClient } from '../../../client/kafka-client.ts'
@@ -8,6 +9,7 @@ import { systemClock as clock } from '../../../core/clock.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { silentLogger as logger } from '../../../core/logger.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
+import { textsOf } from '../../../core/warnings.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import { StandardAuthorizer } from '../../../metadata/standard-authorizer.ts'
@@ -157,10 +159,12 @@ export async function createMirror(
 }
 
 export const release = (destination: ClientDestination, topicId: Uuid, configs: Record<string, string> = {}) =>
-  destination.handOver.complete({
-    topicId,
-    action: 'failover',
-    plan: '',
-    endOffsets: [],
-    configs: new Map(Object.entries(configs)),
-  })
+  destination.handOver
+    .complete({
+      topicId,
+      action: 'failover',
+      plan: '',
+      endOffsets: [],
+      configs: new Map(Object.entries(configs)),
+    })
+    .then(textsOf)

@@ -1,5 +1,7 @@
 /** The write fence of client mode: the configs that keep a mirror exact, and the ACLs that keep it read-only. */
+
 import type { Uuid } from '../../../core/uuid.ts'
+import type { Warning } from '../../../core/warnings.ts'
 import type {
   AclBinding,
   DestinationTopic,
@@ -81,7 +83,7 @@ export class ClientFence implements ExternalFence, FenceAdmin {
   }
 
   /** Restores the configs before clients may write. Resolves to warnings. */
-  async release({ topicId, configs }: Pick<HandOverCompletion, 'topicId' | 'configs'>): Promise<string[]> {
+  async release({ topicId, configs }: Pick<HandOverCompletion, 'topicId' | 'configs'>): Promise<Warning[]> {
     this.#released.add(topicId)
     const topic = this.#cache.requireTopic(topicId)
     const warnings = await this.configs.release(topic, configs)

@@ -1,7 +1,9 @@
 /** The topic configs that let a broker store the source's records unchanged while a topic is a mirror. */
+
 import type { Clock } from '../../../core/clock.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { type DestinationTopic, type RefusedConfig, refusalText, refusalWarnings } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import {
@@ -167,7 +169,7 @@ export class ConfigFence {
   }
 
   /** Sets the intended configs, or the nearest that the cluster accepts. Resolves to warnings. */
-  release(topic: DestinationTopic, intended: Configs): Promise<string[]> {
+  release(topic: DestinationTopic, intended: Configs): Promise<Warning[]> {
     return this.#stateOf(topic.topicId).queue.run(async () => {
       // A change without a response could arrive after the release, and override a config for good.
       await this.#changes.outlastLost()
@@ -179,7 +181,12 @@ export class ConfigFence {
       this.releases.end(topic.topicId, refused)
       return [
         ...refusalWarnings(topic.name, refused),
-        ...[...behind].map(id => `broker ${id} has not confirmed the restored topic configs, and may apply them late`),
+        ...[...behind].flatMap(id =>
+          coded(
+            'BROKER_UNAVAILABLE',
+            `broker ${id} has not confirmed the restored topic configs, and may apply them late`,
+          ),
+        ),
       ]
     })
   }

@@ -96,8 +96,8 @@ test('all fillers block a promote, tombstones refuse a failover, and a fill ends
   match((await handOver.refusal?.(ZERO_UUID)) ?? '', /filler tombstones.* in partition 2\. Wait until compaction/)
   deepEqual([...(await handOver.preview(ZERO_UUID, 'promote')).blockers.keys()], [1, 2])
   const { logs, warnings } = await handOver.previewLogs(ZERO_UUID, [0, 1, 2])
-  match(warnings[0] ?? '', /offset gaps in partition 0\. .*kafka-go.* earlier offset than at the source/)
-  match(warnings[1] ?? '', /^partition 2 would end a failover with a marker.*kafka-go/)
+  match(warnings[0]?.message ?? '', /offset gaps in partition 0\. .*kafka-go.* earlier offset than at the source/)
+  match(warnings[1]?.message ?? '', /^partition 2 would end a failover with a marker.*kafka-go/)
   deepEqual(
     logs.map(({ mirroredEnd }) => mirroredEnd),
     [undefined, 9, undefined],

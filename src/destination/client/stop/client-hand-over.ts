@@ -2,10 +2,12 @@
  * The handover of client mode. A mirror has none of the source's producers or transactions, so none must be ended.
  * What matters is that no batch of a node can be appended among the records of the clients.
  */
+
 import { mapAll } from '../../../core/bounded-work.ts'
 import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type {
   FinalLog,
   HandOver,
@@ -82,33 +84,37 @@ async function prepare(options: ClientHandOverOptions, request: HandOverRequest)
   )
   return {
     endOffsets: new Map(logs.map(({ partition, log }) => [partition, log.state().logEndOffset])),
-    warnings: [...warnings, ...(tombstones === undefined ? [] : [tombstones]), ...sealWarnings('ends', sealed)],
+    warnings: [...warnings, ...coded('FILLERS', tombstones), ...sealWarnings('ends', sealed)],
   }
 }
 
-function markerWarnings({ appender }: ClientHandOverOptions, topicId: Uuid, partitions: readonly number[]): string[] {
+function markerWarnings({ appender }: ClientHandOverOptions, topicId: Uuid, partitions: readonly number[]): Warning[] {
   const marked = partitions.filter(partition => appender.hasMarkers(topicId, partition))
   const unsealed = partitions.filter(partition => appender.needsSeal(topicId, partition))
   return [
-    ...(marked.length > 0 ? [`markers have filled offset gaps in partition ${listed(marked)}. ${MARKER_EFFECTS}`] : []),
+    ...coded(
+      'CONTROL_BATCHES',
+      marked.length > 0 && `markers have filled offset gaps in partition ${listed(marked)}. ${MARKER_EFFECTS}`,
+    ),
     ...sealWarnings('would end a failover', unsealed),
   ]
 }
 
-function sealWarnings(ends: string, partitions: readonly number[]): string[] {
-  if (partitions.length === 0) return []
-  return [
-    `partition ${listed(partitions)} ${ends} with a marker, which shuts out a late write of a node. ` +
-      CONTROL_BATCH_READERS,
-  ]
-}
+const sealWarnings = (ends: string, partitions: readonly number[]): Warning[] =>
+  coded(
+    'CONTROL_BATCHES',
+    partitions.length > 0 &&
+      `partition ${listed(partitions)} ${ends} with a marker, which shuts out a late write of a node. ` +
+        CONTROL_BATCH_READERS,
+  )
 
-function warningsOf(name: string, { damage, uncomparedFrom }: FinishedLog): string[] {
-  if (damage !== undefined) return [`${name} is not an exact copy: ${damage}`]
+function warningsOf(name: string, { damage, uncomparedFrom }: FinishedLog): Warning[] {
+  if (damage !== undefined) return coded('COPY_DAMAGED', `${name} is not an exact copy: ${damage}`)
   if (uncomparedFrom === undefined) return []
-  return [
+  return coded(
+    'COPY_UNCHECKED',
     `${name} was not compared with its source from offset ${uncomparedFrom} on, after a takeover or a lost response`,
-  ]
+  )
 }
 
 const finalLogs = ({ appender }: ClientHandOverOptions, topicId: Uuid, partitions: readonly number[]) =>

@@ -4,6 +4,7 @@ import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
+import { textsOf } from '../../../core/warnings.ts'
 import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
 import { refusalWarnings } from '../../ports/index.ts'
 import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'
@@ -136,7 +137,7 @@ async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
   const warnings = warning('These mirror topics were deleted during the promote', deleted)
   for (const { mirrorTopic, topicId } of link.mirrors) {
     const refused = link.destination.fence?.releases?.refused(topicId) ?? []
-    warnings.push(...refusalWarnings(mirrorTopic, refused).map(text => `${mirrorTopic}: ${text}`))
+    warnings.push(...textsOf(refusalWarnings(mirrorTopic, refused)).map(text => `${mirrorTopic}: ${text}`))
   }
   const writableMs = link.mirrors.reduce((last, { stateTimeMs }) => Math.max(last, stateTimeMs), -1)
   // The mirror of these topics was deleted, so their source topic must accept writes again.

@@ -1,6 +1,8 @@
 /** Cutovers over the engine with a fake source: the write block, what delays a promote, rollbacks and crashes. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../../core/warnings.ts'
 import { buildEndMarker } from '../../../protocol/batches/control-batch.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
@@ -59,7 +61,7 @@ test('a completed cutover names the topics that a DENY keeps read-only on this c
   await begin(fixture)
   await run(fixture, 4)
   deepEqual(view(fixture).readOnlyTopics, ['orders'])
-  match(String(view(fixture).warnings), /DENY WRITE for User:\* .* read-only.*orders/)
+  match(String(textsOf(view(fixture).warnings)), /DENY WRITE for User:\* .* read-only.*orders/)
   fixture.cluster.acls = { kind: 'acls', acls: [] }
   equal(view(fixture).readOnlyTopics, undefined)
 })
@@ -236,7 +238,7 @@ test('a topic that is failed over during a cutover stays blocked', async () => {
   await fixture.engine.alterMirrors('west', 'failover', { ...all, validateOnly: false })
   await run(fixture, 1)
   deepEqual([view(fixture).state, fixture.source.admin.acls], ['ROLLED_BACK', block])
-  match(view(fixture).warnings.join(), /stay blocked: orders/)
+  match(textsOf(view(fixture).warnings).join(), /stay blocked: orders/)
 })
 
 test('a rollback keeps the block of a topic whose failover has not finished', async () => {

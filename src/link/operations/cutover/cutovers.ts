@@ -11,6 +11,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded } from '../../../core/warnings.ts'
 import type {
   CutoverRecord,
   CutoverRequest,
@@ -42,6 +43,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { writeDeniedTopics } from '../../tasks/acls/fence-acls.ts'
 import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
 import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
+import { retryWindowWarnings } from '../../views/retry-window-view.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { promoteUnchecked, withdrawPromotes } from '../mirrors/promote-mirror.ts'
@@ -51,7 +53,6 @@ import {
   type UnmirroredTopic,
   unmirroredTopics,
 } from '../mirrors/topics-left-behind.ts'
-import { retryWindowWarnings } from '../stop/retry-window.ts'
 import { checkWriteBlock } from './access-checks.ts'
 import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
@@ -229,10 +230,10 @@ export class Cutovers implements CutoversApi {
       blockedTopics: blockedTopicsOf(cutover),
       deniedTopics: blockedTopicsOf({ ...cutover, blocks: cutover.blocks.filter(({ createsDeny }) => !createsDeny) }),
       warnings: [
-        ...cutover.warnings,
-        ...(readOnlyTopics.length > 0 ? [denial] : []),
-        ...blockWarnings(cutover, leftover),
-        ...retryWindowWarnings(this.#context, linkId),
+        ...coded('RECORDED_EARLIER', ...cutover.warnings),
+        ...coded('WRITES_REFUSED', readOnlyTopics.length > 0 && denial),
+        ...coded('WRITE_BLOCK', ...blockWarnings(cutover, leftover)),
+        ...retryWindowWarnings(this.#context.desired, linkId),
       ],
       waitingFor: this.#waitingFor.get(linkId),
     }

@@ -8,6 +8,7 @@ import { finding, worstFirst } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { distinct } from '../../../core/warnings.ts'
 import type { CutoverRecord, CutoverRequest, Finding, Readiness, ReadinessCheckName } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { tasksWhere } from '../../api/task-rows.ts'
@@ -181,11 +182,13 @@ async function lastingBlocker({ destination, clock, signal }: CheckedLink, topic
 /** Topics with the same warning share a finding. */
 function checkHandOver(preview: readonly AlterMirrorRow[]): Finding[] {
   const warnings = preview.flatMap(
-    row => row.handOverWarnings?.map(text => ({ topic: row.mirrorTopicName, text })) ?? [],
+    row => row.handOverWarnings?.map(warning => ({ ...warning, topic: row.mirrorTopicName })) ?? [],
   )
-  return [...Map.groupBy(warnings, ({ text }) => text)].map(([text, same]) =>
-    finding('WARNING', listed(same.map(({ topic }) => topic)), text),
-  )
+  const same = Map.groupBy(warnings, ({ message }) => message)
+  return distinct(warnings).map(({ code, message }) => ({
+    ...finding('WARNING', listed(same.get(message)?.map(({ topic }) => topic) ?? []), message),
+    code,
+  }))
 }
 
 function checkLag({ mirrorViews }: CheckedLink, maxLagMs: number, preview: readonly AlterMirrorRow[]): Finding[] {

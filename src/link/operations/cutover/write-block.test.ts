@@ -1,7 +1,9 @@
 /** The write block over the engine with a fake source: evidence that it binds, late and lost ACLs, and lifting it. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { textsOf } from '../../../core/warnings.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { batchAt, type EngineFixture, mirrorRequest } from '../../fakes/engine-fixture.ts'
@@ -90,7 +92,7 @@ test('the state of a block follows the source after the cutover, also after a re
   fixture.engine.cutovers.stop()
   await fixture.start()
   deepEqual(await after(() => admin.deleteAcls([deny])), ['MISSING', []])
-  match(view(fixture).warnings.join(), /has deleted the write block of these topics: orders/)
+  match(textsOf(view(fixture).warnings).join(), /has deleted the write block of these topics: orders/)
 })
 
 test('unblocking covers the last cutover by default, and an earlier one by name', async () => {
@@ -141,7 +143,7 @@ test("the operator's own DENY is neither lifted nor reported as lifted", async (
   await fixture.engine.cutovers.abort('west')
   await run(fixture, 1)
   deepEqual([view(fixture).writeBlock, view(fixture).blockedTopics], ['UNCONFIRMED', ['orders']])
-  match(view(fixture).warnings.join(), /DENY that the cutover did not create: orders/)
+  match(textsOf(view(fixture).warnings).join(), /DENY that the cutover did not create: orders/)
   deepEqual([(await unblock(fixture)).deniedTopics, fixture.source.admin.acls], [['orders'], [deny]])
 })
 
@@ -381,7 +383,7 @@ test('a block on a topic that is mirrored again shows in health, the metric and 
   deepEqual([link().health.level, link().health.reasons[0]?.code], ['UNHEALTHY', 'SOURCE_WRITE_BLOCKED'])
   ok((link().cutover?.blockedMs ?? 0) >= 5000)
   await rejects(begin(fixture, { selection }), /not ready.*Neither cluster accepts writes to orders.*--unblock/)
-  match(view(fixture).warnings.join(), /^Neither cluster/)
+  match(textsOf(view(fixture).warnings).join(), /^Neither cluster/)
   await unblock(fixture)
   deepEqual([link().health.level, link().cutover?.blockedMs], ['HEALTHY', 0])
 })

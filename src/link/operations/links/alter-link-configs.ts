@@ -1,5 +1,6 @@
 /** Changes the properties of a running link, and applies them to its connections and mirrors at once. */
 
+import { coded } from '../../../core/warnings.ts'
 import type { AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
@@ -15,6 +16,7 @@ import type { PlannedLinkContext } from './planned-link.ts'
 import { writeWarnings } from './write-warnings.ts'
 
 type Changes = readonly LinkConfigChange[]
+type Decided = Omit<AlteredConfigs, 'warnings'> & AlterLinkReport
 
 /** Resolves when the new properties are in effect. Rejects, and changes nothing, if any of them is invalid. */
 export async function alterLinkConfigs(
@@ -25,7 +27,7 @@ export async function alterLinkConfigs(
   const link = requireLink(context, subject.link)
   const changesTo = ({ configs }: LinkRecord): Changes =>
     typeof subject.changes === 'function' ? subject.changes(configs) : subject.changes
-  const decide = (current: LinkRecord): AlteredConfigs => decided(current, changesTo(current), context)
+  const decide = (current: LinkRecord): Decided => decided(current, changesTo(current), context)
   let altered = decide(link)
   await assertNodesSupport(context, altered.configs.overrides, link.configs)
   if (!options.validateOnly) {
@@ -42,20 +44,23 @@ export async function alterLinkConfigs(
   }
   const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
   const ofWrites = await writeWarnings(context, link, altered.configs)
-  return { warnings: [...altered.warnings, ...ofWrites, ...previews], cleared: altered.cleared }
+  return {
+    warnings: [...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...coded('MIRROR_PREVIEW', ...previews)],
+    cleared: altered.cleared,
+  }
 }
 
 function decided(
   link: LinkRecord,
   changes: Changes,
   { secrets, destination, desired }: Pick<OperationContext, 'secrets' | 'destination' | 'desired'>,
-): AlteredConfigs {
+): Decided {
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const altered = alterConfigs(new LinkConfigs(link.configs), changes, secrets)
   assertSupported(destination, altered.configs)
   const ofForwarding = forwardingWarnings(destination, altered.configs, desired.mirrorsOf(link.linkId))
-  const more = [...checkSchemaChanges(link, altered.configs), ...ofForwarding]
-  return { ...altered, warnings: [...altered.warnings, ...more] }
+  const ofProperties = coded('LINK_PROPERTY', ...altered.warnings, ...checkSchemaChanges(link, altered.configs))
+  return { ...altered, warnings: [...ofProperties, ...coded('FORWARDING_RISK', ...ofForwarding)] }
 }
 
 const isSame = (a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean =>

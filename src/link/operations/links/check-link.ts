@@ -3,6 +3,7 @@
 import { OperationalError } from '../../../core/errors.ts'
 import type { Finding } from '../../../core/findings.ts'
 import { isUuid, type Uuid } from '../../../core/uuid.ts'
+import { coded, textsOf, type Warning } from '../../../core/warnings.ts'
 import { CheckList } from '../../api/check-list.ts'
 import type { CreateLinkRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -37,7 +38,7 @@ export interface CheckedLink {
 /** A link whose properties are valid. */
 export interface PlannedLink {
   readonly configs: LinkConfigs
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
   readonly expectedClusterId: string | undefined
   /** The id of the peer's side of a bidirectional link, as given in the request. */
   readonly expectedLinkId: Uuid | undefined
@@ -49,9 +50,12 @@ export function planLink(context: Context, request: CreateLinkRequest): PlannedL
   if (problem !== undefined) throw linkError('LINK_NAME_INVALID', { link: request.name, problem })
   const { configs, warnings: ofConfigs } = parseLinkConfigs(request.configs, context.secrets)
   assertSupported(context.destination, configs)
-  const warnings = [...ofConfigs, ...forwardingWarnings(context.destination, configs)]
+  const warnings = [
+    ...coded('LINK_PROPERTY', ...ofConfigs),
+    ...coded('FORWARDING_RISK', ...forwardingWarnings(context.destination, configs)),
+  ]
   if (configs.must('link.mode') === 'BIDIRECTIONAL' && !canTakeOver(context.destination))
-    warnings.push(`Reverse and truncate-and-restore are not available, because ${NO_TAKEOVER}.`)
+    warnings.push(...coded('MODE_LIMIT', `Reverse and truncate-and-restore are not available, because ${NO_TAKEOVER}.`))
   const expectedClusterId = expectedId(request, configs)
   assertFree(context, request.name, configs)
   if (expectedClusterId !== undefined && expectedClusterId === context.destination.clusterId)
@@ -139,7 +143,7 @@ export async function preflightLink(
   }
   const { checks } = await checkRemote(context, request.name, planned)
   const { warnings } = planned
-  if (warnings.length > 0) checks.warn('PROPERTIES', warnings.join(' '))
+  if (warnings.length > 0) checks.warn('PROPERTIES', textsOf(warnings).join(' '))
   else checks.passed('PROPERTIES', 'The link name and properties are valid.')
   return checks.results
 }

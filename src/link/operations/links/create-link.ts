@@ -1,7 +1,9 @@
 /** Creates a cluster link: runs the checks, then appends one durable record. */
+
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { randomUuid } from '../../../core/uuid.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { CreateLinkRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { linkNameQueue, type OperationContext } from '../../runtime/operation-context.ts'
@@ -27,7 +29,7 @@ export async function createLink(
   context: Context,
   request: CreateLinkRequest,
   options: CreateLinkOptions,
-): Promise<{ linkId: LinkRecord['linkId']; warnings: string[] }> {
+): Promise<{ linkId: LinkRecord['linkId']; warnings: Warning[] }> {
   const { name } = request
   return context.operations.run(linkNameQueue(name), async () => {
     await context.journal.certain()
@@ -40,11 +42,12 @@ export async function createLink(
     if (options.validateLink) {
       const found = await checkRemote(context, name, planned)
       if (found.checks.refusal) throw found.checks.refusal
-      warnings.push(...found.checks.warnings)
+      warnings.push(...coded('LINK_CHECK', ...found.checks.warnings))
       remoteClusterId = found.remoteClusterId
       linkId ??= found.peerLinkId
-      if (options.validateOnly) warnings.push(...(await previewAutoCreation(context, { name, configs })))
-    } else warnings.push('The remote cluster was not contacted (validate_link=false).')
+      if (options.validateOnly)
+        warnings.push(...coded('MIRROR_PREVIEW', ...(await previewAutoCreation(context, { name, configs }))))
+    } else warnings.push(...coded('SOURCE_NOT_CHECKED', 'The remote cluster was not contacted (validate_link=false).'))
     const link: LinkRecord = {
       linkId: linkId ?? randomUuid(),
       name,
@@ -63,7 +66,8 @@ export async function createLink(
       context.logger.info('link created', { link: name, remoteClusterId })
       await context.reconcile()
       if (options.validateLink) await context.runtime(link.linkId)?.tunnel.started
-      if (link.mode === 'BIDIRECTIONAL') warnings.push(...(await publishWarnings(context)))
+      if (link.mode === 'BIDIRECTIONAL')
+        warnings.push(...coded('LINK_NOT_PUBLISHED', ...(await publishWarnings(context))))
     }
     return { linkId: link.linkId, warnings }
   })

@@ -3,6 +3,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { listed } from '../../../core/listed.ts'
 import { Phases } from '../../../core/phases.ts'
+import { coded, distinct, type Warning } from '../../../core/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { aclText } from '../../ports/acl-names.ts'
@@ -17,13 +18,14 @@ import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey, recoveryKey } from '.
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
+import { isInRetryWindow } from '../../views/retry-window-view.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
 import { assertStoppable, type FailoverOptions, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
 import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import { planRecovery } from '../stop/plan-recovery.ts'
 import { reportRecovery } from '../stop/recovery-report.ts'
-import { deletionWarnings, endRetryWindows, isInRetryWindow } from '../stop/retry-window.ts'
+import { deletionWarnings, endRetryWindows } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
@@ -44,18 +46,28 @@ export async function deleteLink(
   if (link.deletingSinceMs === undefined)
     await mapAll(context.desired.mirrorsOf(link.linkId), mirror => assertStoppable(context, mirror))
   const kept = context.desired.mirrorsOf(link.linkId).length
-  const warnings =
-    kept > 0 ? [`The history of ${kept} mirror topic(s) of link '${name}' is deleted. The topics are kept.`] : []
-  warnings.push(...writeBlockWarnings(context, link))
   const acls = context.desired.ownedAcls(link.linkId).length
-  if (acls > 0) warnings.push(`${acls} ACL(s) that the link created are kept and no longer synced.`)
+  const warnings = [
+    ...coded(
+      'LINK_STATE_DELETED',
+      kept > 0 && `The history of ${kept} mirror topic(s) of link '${name}' is deleted. The topics are kept.`,
+    ),
+    ...coded('WRITE_BLOCK', ...writeBlockWarnings(context, link)),
+    ...coded('LINK_STATE_DELETED', acls > 0 && `${acls} ACL(s) that the link created are kept and no longer synced.`),
+  ]
   const stranded = context.desired
     .mirrorsOf(link.linkId)
     .filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records)
     .map(({ mirrorTopic }) => mirrorTopic)
   if (stranded.length > 0)
-    warnings.push(`Records of ${listed(stranded)} are stranded at the source. Without the link, nothing reports them.`)
-  if (!keepsRetention(context, link, {})) warnings.push(...(await retentionWarnings(context, link, open)))
+    warnings.push(
+      ...coded(
+        'RECORDS_STRANDED',
+        `Records of ${listed(stranded)} are stranded at the source. Without the link, nothing reports them.`,
+      ),
+    )
+  if (!keepsRetention(context, link, {}))
+    warnings.push(...coded('RETENTION_DELETES', ...(await retentionWarnings(context, link, open))))
   if (options.validateOnly) {
     const retried = context.desired
       .mirrorsOf(link.linkId)
@@ -64,7 +76,10 @@ export async function deleteLink(
     const { warningsOf } = await recoveryOf(context, link.linkId, { running, isPreview: true })
     const refusals = await warningsByTopic(running, async mirror => {
       const { blocker, warnings } = await previewRelease(context.destination, mirror)
-      return warningsOf(mirror, { ...NO_RESULT, warnings: blocker === undefined ? warnings : [blocker] })
+      return warningsOf(mirror, {
+        ...NO_RESULT,
+        warnings: blocker === undefined ? warnings : coded('WRITES_REFUSED', blocker),
+      })
     })
     return {
       failedOver: open,
@@ -83,7 +98,7 @@ export async function deleteLink(
     schemas?.keep()
     throw error
   }
-  if (schemas?.unreleased) warnings.push(lockedWarning(schemas.unreleased))
+  if (schemas?.unreleased) warnings.push(...coded('SCHEMAS', lockedWarning(schemas.unreleased)))
   await context.reconcile()
   return { failedOver: open, warnings }
 }
@@ -136,9 +151,9 @@ export function finishLinkDeletion(
   context: Context,
   linkId: LinkRecord['linkId'],
   { mayLeaveLocks = true } = {},
-): Promise<string[]> {
+): Promise<Warning[]> {
   const running = context.linkDeletions
-  const attempt = (): Promise<string[]> => runDeletion(context, linkId, mayLeaveLocks)
+  const attempt = (): Promise<Warning[]> => runDeletion(context, linkId, mayLeaveLocks)
   const shared = running.get(linkId)
   if (shared) return shared.catch(attempt)
   const own = attempt().finally(() => running.delete(linkId))
@@ -146,7 +161,7 @@ export function finishLinkDeletion(
   return own
 }
 
-async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLeaveLocks: boolean): Promise<string[]> {
+async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLeaveLocks: boolean): Promise<Warning[]> {
   await context.journal.certain()
   for (const creation of context.desired
     .creations()
@@ -183,7 +198,7 @@ async function recoveryOf(
   linkId: LinkRecord['linkId'],
   { running, isPreview }: { readonly running: readonly MirrorRecord[]; readonly isPreview: boolean },
 ): Promise<
-  Pick<FailoverOptions, 'recovery'> & { warningsOf(of: MirrorRecord, result: ActionResult): readonly string[] }
+  Pick<FailoverOptions, 'recovery'> & { warningsOf(of: MirrorRecord, result: ActionResult): readonly Warning[] }
 > {
   const topics = running.map(({ mirrorTopic }) => mirrorTopic)
   const plan = await planRecovery(context, linkId, { topics, previews: isPreview ? new Map() : undefined })
@@ -192,7 +207,7 @@ async function recoveryOf(
     recovery: plan?.choice,
     warningsOf({ mirrorTopic: mirrorTopicName }, result) {
       const row = { ...result, mirrorTopicName, errorCode: null, errorMessage: null, lags: [] }
-      return [...((report?.(row) ?? row).warnings ?? []), ...splitWarning(result)]
+      return [...((report?.(row) ?? row).warnings ?? []), ...coded('SPLIT_TRANSACTIONS', ...splitWarning(result))]
     },
   }
 }
@@ -221,14 +236,16 @@ async function ensureStopped(context: Context, id: MirrorId, options: FailoverOp
 /** Each text appears once, with the topics that have it. */
 async function warningsByTopic(
   mirrors: readonly MirrorRecord[],
-  warningsOf: (mirror: MirrorRecord) => Promise<readonly string[]>,
-): Promise<string[]> {
+  warningsOf: (mirror: MirrorRecord) => Promise<readonly Warning[]>,
+): Promise<Warning[]> {
   const found = await mapAll(mirrors, async mirror =>
-    (await warningsOf(mirror)).map(text => ({ text, topic: mirror.mirrorTopic })),
+    (await warningsOf(mirror)).map(warning => ({ ...warning, topic: mirror.mirrorTopic })),
   )
-  return [...Map.groupBy(found.flat(), ({ text }) => text)].map(
-    ([text, all]) => `${listed(all.map(({ topic }) => topic))}: ${text}`,
-  )
+  const topics = Map.groupBy(found.flat(), ({ message }) => message)
+  return distinct(found.flat()).map(({ code, message }) => ({
+    code,
+    message: `${listed(topics.get(message)?.map(({ topic }) => topic) ?? [])}: ${message}`,
+  }))
 }
 
 /** The names of the mirrors that are not stopped, and of those that are being created. */

@@ -5,6 +5,7 @@ import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { Phases } from '../../../core/phases.ts'
+import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
@@ -79,13 +80,12 @@ export async function alterMirrors(
   })
   const accepted = rows.filter(({ errorCode }) => errorCode === null).map(({ mirrorTopicName }) => mirrorTopicName)
   const reportOfAll = await (early ?? work.ofAll?.(context, link.linkId, accepted))
-  const warnings = await leftBehind
+  const warnings = coded('TOPICS_LEFT_BEHIND', ...(await leftBehind))
   return rows.map(row => {
     if (row.errorCode !== null) return row
     const reported = reportOfAll?.(row) ?? row
     // A warning about the whole request is returned once.
-    if (warnings.length === 0 || row.mirrorTopicName !== accepted[0]) return reported
-    return { ...reported, warnings: [...(reported.warnings ?? []), ...warnings] }
+    return row.mirrorTopicName === accepted[0] ? warned(reported, warnings) : reported
   })
 }
 

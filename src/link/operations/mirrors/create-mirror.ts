@@ -5,6 +5,7 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
@@ -58,7 +59,7 @@ export async function createMirror(
   context: CreationContext,
   subject: { link: string; request: CreateMirrorRequest },
   options: { validateOnly: boolean },
-): Promise<{ warnings: readonly string[] }> {
+): Promise<{ warnings: readonly Warning[] }> {
   const link = await pinnedLink(context, subject.link)
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const { runtime, source, status } = requireRunning(context, link.linkId)
@@ -70,8 +71,9 @@ export async function createMirror(
     const plan = await planMirror(context, { link, configs, source, status, mirrorTopic }, subject.request)
     const previewed = await previewMirror(context, { link, source }, plan.creation, options)
     const hint = progressTopicHint(configs, subject.request.sourceTopicName)
-    const found = [...previewed, ...plan.warnings, ...(hint === undefined ? [] : [hint])]
-    if (options.validateOnly) return [...found, ...(await tryCreation(context, plan.creation))]
+    const found = [...coded('MIRROR_PREVIEW', ...previewed), ...plan.warnings, ...coded('PROGRESS_TOPIC', hint)]
+    if (options.validateOnly)
+      return [...found, ...coded('CONFIG_NOT_RESTORED', ...(await tryCreation(context, plan.creation)))]
     await createPlanned(context, plan)
     return found
   })

@@ -4,6 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { firstLosses, keepsHistory, stopEffectText, stopLossText } from '../../../core/lost-range.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import type { Phase, Phases } from '../../../core/phases.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
@@ -56,7 +57,7 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   if (takeOver?.mayDiverge) context.incidents.count('fork')
   const notes = notesOf(context, id, takeOver)
   const unchecked = uncheckedGapsWarning(context.desired, context.changes.current(id))
-  if (unchecked !== undefined) notes.push(unchecked)
+  notes.push(...coded('COPY_UNCHECKED', unchecked))
   const result = await context.operations.run(mirrorQueue(id), () =>
     options.phases.run(async phase => {
       const keeps = keepsRetention(context, id, options)
@@ -79,12 +80,11 @@ export async function assertStoppable(
   throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${reason}. ${override}` })
 }
 
-function notesOf({ changes, runtime }: Context, id: MirrorId, takeOver: TakeOver | undefined): string[] {
-  if (takeOver) return [takeOver.note]
+function notesOf({ changes, runtime }: Context, id: MirrorId, takeOver: TakeOver | undefined): Warning[] {
+  if (takeOver) return coded('REVERSE', takeOver.note)
   const isPaused = changes.current(id).state === 'PAUSED' || runtime(id.linkId)?.configs.must('cluster.link.paused')
-  return isPaused
-    ? ['mirroring was paused, so the last known lag omits the records that the source received since']
-    : []
+  const note = 'mirroring was paused, so the last known lag omits the records that the source received since'
+  return isPaused ? coded('LAG_OUTDATED', note) : []
 }
 
 /** Cancels the restore or reverse that is making the topic a mirror. Resolves to undefined if it is too late. */
@@ -158,7 +158,7 @@ async function acrossLeaderChanges<T>({ clock }: Context, phase: Phase, stop: ()
 export async function previewFailover(context: Context, id: MirrorId, options: FailoverOptions): Promise<ActionResult> {
   const record = assertTransition(context, id, 'failover')
   if (isOrdinaryLog(record.state)) {
-    const warnings = record.reversal ? [await withdrawalPreview(context, record)] : []
+    const warnings = record.reversal ? coded('REVERSE', await withdrawalPreview(context, record)) : []
     return { partitions: [], openTransactions: 0, warnings }
   }
   if (!options.acceptFillers) await assertStoppable(context, record)
@@ -172,7 +172,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     ...ends,
     partitions: partitions.map(row => ({ ...row, waitingFor: waitingFor(row.partition) })),
     warnings: [
-      ...firstLosses([...losses].flatMap(lossWarning)),
+      ...coded('RECORDS_LOST', ...firstLosses([...losses].flatMap(lossWarning))),
       ...notesOf(context, id, takeOver),
       ...ofHandOver,
       ...warnings,
@@ -222,7 +222,7 @@ async function previewLogs(
     const warning =
       `The end offsets and open transactions are unknown, because ${error.message}. ` +
       `The failover takes over that node's partitions, with the records that the Kafka brokers have.`
-    return { ...mirrorPositions(context, record), warnings: [warning], losses }
+    return { ...mirrorPositions(context, record), warnings: coded('END_UNKNOWN', warning), losses }
   }
 }
 

@@ -4,6 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
@@ -72,9 +73,14 @@ export async function reportGroups(
       )
     const blocker = problem === undefined ? conflicts[0]?.reason : `the source's group offsets are unknown: ${problem}`
     const warnings = [...(row.warnings ?? [])]
-    if (blocker) warnings.push(`The final offset sync waits, because ${blocker}.`)
+    if (blocker) warnings.push(...coded('GROUPS_NOT_SYNCED', `The final offset sync waits, because ${blocker}.`))
     if (committing.length > 0)
-      warnings.push(`These groups committed at the source in the last minute: ${listed(committing)}. ${LATE_COMMITS}`)
+      warnings.push(
+        ...coded(
+          'GROUPS_ACTIVE',
+          `These groups committed at the source in the last minute: ${listed(committing)}. ${LATE_COMMITS}`,
+        ),
+      )
     return {
       ...row,
       partitions: row.partitions.map(each => ({ ...each, waitingFor: each.waitingFor ?? blocker ?? null })),

@@ -1,6 +1,7 @@
 /** Pause: stops fetching a mirror until it is resumed. */
 
 import { messageOf } from '../../../core/errors.ts'
+import { coded } from '../../../core/warnings.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { pauseWarnings } from '../../views/tombstone-risk.ts'
@@ -32,5 +33,8 @@ export async function previewPause(context: Context, id: MirrorId): Promise<Acti
 }
 
 function pauseResult(context: Context, id: MirrorId): ActionResult {
-  return { ...mirrorPositions(context, id), warnings: pauseWarnings(context, context.changes.current(id)) }
+  return {
+    ...mirrorPositions(context, id),
+    warnings: coded('TOMBSTONE_RISK', ...pauseWarnings(context, context.changes.current(id))),
+  }
 }

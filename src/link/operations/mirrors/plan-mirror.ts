@@ -1,5 +1,7 @@
 /** Validates and plans a new mirror. Changes nothing. */
+
 import { ZERO_UUID } from '../../../core/uuid.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
@@ -22,7 +24,7 @@ export interface MirrorPlan {
   readonly creation: MirrorCreationRecord
   /** The upstream topics from which the mirror's records come. */
   readonly chain: MirrorChain
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 /** The link of the new mirror, and the connection to its source. */
@@ -83,11 +85,16 @@ export async function planDiscovered(
   const { clusterId } = context.destination
   const { chain, warnings: notChecked } = checkedChain(view, { link, sourceTopic: topic, mirrorTopic, clusterId })
   const copied = copyConfigs(context, configs, request.discovered)
-  const warnings = [...copied.warnings, ...notChecked, ...startWarnings(configs.must(START_KEY))]
-  if (topic.topicId === ZERO_UUID)
-    warnings.push(
-      'The source has no topic ids (Kafka below 2.8), so a recreated source topic cannot be detected by its id.',
-    )
+  const warnings = [
+    ...coded('CONFIG_NOT_COPIED', ...copied.warnings),
+    ...coded('CHAIN_NOT_CHECKED', ...notChecked),
+    ...coded('LINK_PROPERTY', ...startWarnings(configs.must(START_KEY))),
+    ...coded(
+      'NO_TOPIC_ID',
+      topic.topicId === ZERO_UUID &&
+        'The source has no topic ids (Kafka below 2.8), so a recreated source topic cannot be detected by its id.',
+    ),
+  ]
   return {
     chain,
     creation: {

@@ -4,6 +4,7 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { type Phase, Phases } from '../../../core/phases.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded, distinct } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { overlapsMax } from '../../mirror/partition/stop-point.ts'
 import { NotLinkCoordinator } from '../../ports/index.ts'
@@ -139,8 +140,11 @@ export async function previewPromote(
 async function withHandOver({ destination }: Context, check: PromoteCheck): Promise<ActionResult> {
   const { logs, warnings } = await destination.handOver
     .previewLogs(check.record.topicId, [...check.logs.keys()], forwardingKeyOf(check.record))
-    .catch(error => ({ logs: [], warnings: [`The markers of the handover are unknown: ${messageOf(error)}`] }))
-  const handOverWarnings = [...new Set([...check.warnings, ...warnings])]
+    .catch(error => ({
+      logs: [],
+      warnings: coded('END_UNKNOWN', `The markers of the handover are unknown: ${messageOf(error)}`),
+    }))
+  const handOverWarnings = distinct([...check.warnings, ...warnings])
   const ids = new Set(logs.flatMap(log => log.overlappingProducerIds.slice(0, overlapsMax)))
   return {
     ...resultOf({ ...check, warnings: handOverWarnings }),
@@ -172,7 +176,7 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
   const check = await querySource(link, source, () => checkMirror(context, record, { source }))
   // Forwarded producers need not stop, because the promote holds their requests.
   if (hasOnlyForwardedWrites(produceTraffic(context, record), RECENT_MS)) return { ...check, lastWriteAgeMs: undefined }
-  const warned = (warning: string, lastWriteAgeMs?: number) => ({
+  const withWrites = (warning: string, lastWriteAgeMs?: number) => ({
     ...check,
     lastWriteAgeMs,
     writeWarning: `${warning} ${STOP_PRODUCERS}`,
@@ -183,14 +187,16 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
     )
     if (ageMs === undefined) return { ...check, lastWriteAgeMs: undefined }
     const seconds = Math.max(1, Math.ceil(ageMs / 1000))
-    return warned(`Source topic "${record.sourceTopic}" received writes in the last ${seconds} s.`, ageMs)
+    return withWrites(`Source topic "${record.sourceTopic}" received writes in the last ${seconds} s.`, ageMs)
   } catch (error) {
-    return warned(`Source topic "${record.sourceTopic}" could not be checked for recent writes (${messageOf(error)}).`)
+    return withWrites(
+      `Source topic "${record.sourceTopic}" could not be checked for recent writes (${messageOf(error)}).`,
+    )
   }
 }
 
 function resultOf({ logs, waiting, writeWarning, lastWriteAgeMs, ...check }: PromoteCheck): ActionResult {
-  const warnings = writeWarning === undefined ? check.warnings : [writeWarning, ...check.warnings]
+  const warnings = [...coded('SOURCE_WRITES', writeWarning), ...check.warnings]
   const partitions = waitingPartitions({ logs, waiting })
   return { partitions, openTransactions: 0, warnings, sourceLastWriteAgeMs: lastWriteAgeMs }
 }

@@ -3,6 +3,7 @@
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import { coded } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { compareBatch, queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { divergenceOf, epochEndIfSupported } from '../../mirror/partition/divergence-point.ts'
@@ -68,7 +69,7 @@ function checkFillers(
   if (reason === undefined) return {}
   if (!acceptFillers && needsConsent(context, record))
     throw linkError('MIRROR_CANNOT_RESUME', { topic: record.mirrorTopic, reason, remedy: ACCEPT_FILLERS })
-  return { warnings: [`${record.mirrorTopic}: ${reason}. Start consumers once the mirror is HEALTHY.`] }
+  return { warnings: coded('FILLERS', `${record.mirrorTopic}: ${reason}. Start consumers once the mirror is HEALTHY.`) }
 }
 
 function withDeleted(result: ActionResult, deleted: ReadonlyMap<number, Deleted>): ActionResult {

@@ -6,6 +6,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Phases } from '../../../core/phases.ts'
+import { coded } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
@@ -147,7 +148,10 @@ async function assertReversible(
     const result = await check(context, record, source)
     return {
       record,
-      result: { ...result, warnings: [...peerWarnings(peer.contents, link), ...(result.warnings ?? [])] },
+      result: {
+        ...result,
+        warnings: [...coded('REVERSE', ...peerWarnings(peer.contents, link)), ...(result.warnings ?? [])],
+      },
     }
   })
 }
@@ -202,6 +206,6 @@ async function previewOf(context: Context, record: MirrorRecord, source: SourceC
   return {
     partitions: waitingPartitions({ logs, waiting }),
     openTransactions: producers,
-    warnings: producers === 0 && !error ? warnings : [...warnings, ofOpen],
+    warnings: producers === 0 && !error ? warnings : [...warnings, ...coded('OPEN_TRANSACTIONS', ofOpen)],
   }
 }

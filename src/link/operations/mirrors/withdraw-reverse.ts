@@ -5,6 +5,7 @@
 
 import { sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { coded } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
@@ -164,7 +165,11 @@ async function standAlone(context: Context, record: MirrorRecord, reason: string
 
 const givingBack = 'This topic becomes writable when its reassignment to the Kafka brokers completes.'
 
-const responseOf = (warning: string): ActionResult => ({ partitions: [], openTransactions: 0, warnings: [warning] })
+const responseOf = (warning: string): ActionResult => ({
+  partitions: [],
+  openTransactions: 0,
+  warnings: coded('REVERSE', warning),
+})
 
 const refused = ({ mirrorTopic: topic }: MirrorRecord, reason: string) =>
   linkError('MIRROR_CANNOT_REVERSE', { topic, reason })

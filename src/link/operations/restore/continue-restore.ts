@@ -7,6 +7,7 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Phase } from '../../../core/phases.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { takeoverOf } from '../../state/abilities.ts'
@@ -38,7 +39,7 @@ export type RestoreContext = Pick<
 /** The truncations that a restore has decided on. */
 export interface DecidedRestore {
   readonly truncations: readonly TruncationRecord[]
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
@@ -91,7 +92,7 @@ export async function decideRestore(context: RestoreContext, id: MirrorId, phase
       if (!record.restore) return record
       return { ...record, startOffsets: starts(record, truncations), restore: { ...record.restore, truncations } }
     })
-    return { truncations, warnings: [...warnings, ...exportNotes(context, decided)] }
+    return { truncations, warnings: [...warnings, ...coded('TRUNCATION', ...exportNotes(context, decided))] }
   } catch (error) {
     const isFinal = error instanceof OperationalError && !error.row.retriable
     if (isFinal) await stayAsBefore(context, id, `not restored: ${error.message}`)

@@ -2,8 +2,10 @@
  * Plans a restore: checks that the remote topic is this topic's counterpart and that a restore is allowed, and finds
  * the divergence point of each partition.
  */
+
 import { mapBounded } from '../../../core/bounded-work.ts'
 import type { Phase } from '../../../core/phases.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import type { BothCopies } from '../../mirror/partition/compare-batches.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
@@ -30,7 +32,7 @@ export interface RestorePlan {
   readonly chain: MirrorChain
   /** Index = partition. */
   readonly truncations: readonly TruncationRecord[]
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 /** Changes nothing. Throws MIRROR_CANNOT_RESTORE, SOURCE_NOT_AVAILABLE or MIRROR_LOOP. */
@@ -56,7 +58,7 @@ export async function planRestore(
     if (sourceTopic.partitions.length < topic.partitions)
       throw refuse(`it has ${topic.partitions} partitions, but the remote topic has ${sourceTopic.partitions.length}`)
     const limits = recordedEnds(context, link, { topic, sourceTopic, contents: peer.contents })
-    const warnings = [...unchecked]
+    const warnings = coded('CHAIN_NOT_CHECKED', ...unchecked)
     const truncations = await mapBounded([...Array(topic.partitions).keys()], parallel, async partition => {
       const limit = limits.get(partition)
       if (limit === undefined) throw refuse(`the last common offset of partition ${partition} cannot be determined`)
@@ -66,7 +68,7 @@ export async function planRestore(
         limit,
       )
       if (typeof found === 'string') throw refuse(`partition ${partition}: ${found}`)
-      warnings.push(...found.warnings.map(warning => `Partition ${partition}: ${warning}.`))
+      warnings.push(...found.warnings.flatMap(text => coded('TRUNCATION', `Partition ${partition}: ${text}.`)))
       const { offset, sourceEpoch } = found
       const { logEndOffset: endOffset } = log.state()
       const refusal =

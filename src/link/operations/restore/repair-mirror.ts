@@ -5,6 +5,7 @@
 
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
@@ -50,14 +51,17 @@ export async function repairMirror(context: Context, id: MirrorId, paused: boole
     }))
   })
   void context.reconcile()
-  return { truncations, warnings: [...warnings, ...exportNotes(context, record)] }
+  return { truncations, warnings: [...warnings, ...coded('TRUNCATION', ...exportNotes(context, record))] }
 }
 
 export async function previewRepair(context: Context, id: MirrorId): Promise<DecidedRestore> {
   const { truncations, warnings } = await planRepair(context, id)
   return {
     truncations,
-    warnings: [...warnings, 'The records of a failed mirror are always exported before they are truncated.'],
+    warnings: [
+      ...warnings,
+      ...coded('TRUNCATION', 'The records of a failed mirror are always exported before they are truncated.'),
+    ],
   }
 }
 
@@ -73,7 +77,7 @@ async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestor
     const [topic] = await source.describeTopics([sourceTopic])
     if (!topic || !isSameTopicId(topic.topicId, record.sourceTopicId))
       throw refusal(id, `the source topic '${sourceTopic}' was deleted or recreated`)
-    const warnings: string[] = []
+    const warnings: Warning[] = []
     const truncations = await mapBounded(
       [...record.startOffsets.keys()],
       parallel,
@@ -85,7 +89,7 @@ async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestor
         if (limit === undefined) return []
         const found = await findTruncationOffset({ source, sourceTopic, partition, log, comparison }, limit)
         if (typeof found === 'string') throw refusal(id, `partition ${partition}: ${found}`)
-        warnings.push(...found.warnings.map(warning => `Partition ${partition}: ${warning}.`))
+        warnings.push(...found.warnings.flatMap(text => coded('TRUNCATION', `Partition ${partition}: ${text}.`)))
         const { offset, sourceEpoch } = found
         const messages = await countRecords(log, offset)
         return [{ partition, offset, endOffset: log.state().logEndOffset, messages, sourceEpoch }]

@@ -2,8 +2,10 @@
  * The last offset sync before a failover, once for all topics of the request, and the report on each group. It never
  * fails the failover and does not wait for a periodic round, which may be stuck on a dead source.
  */
+
 import { messageOf } from '../../../core/errors.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
 import { takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { SourceError } from '../../ports/index.ts'
@@ -75,10 +77,8 @@ export async function syncOffsetsForFailover(
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = summarize(ofTopic, row)
-    const warnings = [
-      ...(problem === undefined ? [] : [`The final offset sync failed (${problem}). ${REPROCESSING}`]),
-      ...unsyncedWarning(groups, problem),
-    ]
+    const failure = problem !== undefined && `The final offset sync failed (${problem}). ${REPROCESSING}`
+    const warnings = coded('GROUPS_NOT_SYNCED', failure, ...unsyncedWarning(groups, problem))
     return withGroups(row, groups, warnings)
   }
   return { report }
@@ -124,7 +124,7 @@ export async function previewOffsetsForFailover(
     return withGroups(
       row,
       [...groups.values()],
-      [`A final offset sync is not possible now (${problem}). ${REPROCESSING}`],
+      coded('GROUPS_NOT_SYNCED', `A final offset sync is not possible now (${problem}). ${REPROCESSING}`),
     )
   }
   return { report, previews: new Map(compared.flatMap(({ records = [] }) => [...records])) }
@@ -221,7 +221,7 @@ function unsyncedWarning(groups: readonly GroupOffsetAge[], problem: string | un
 function withGroups(
   row: AlterMirrorRow,
   groups: readonly GroupOffsetAge[],
-  warnings: readonly string[],
+  warnings: readonly Warning[],
 ): AlterMirrorRow {
   const groupOffsets = groups.toSorted((a, b) => (a.group < b.group ? -1 : 1))
   return { ...row, groupOffsets, warnings: [...(row.warnings ?? []), ...warnings] }

@@ -4,6 +4,7 @@
  */
 
 import { withDeadline } from '../../../core/time-limit.ts'
+import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
@@ -45,12 +46,11 @@ export async function findOmittedPartitions(
   return row => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
     const missing = record && missingPartitions(record, counts.get(row.mirrorTopicName) ?? 0)
-    const warnings = isSilent && row.errorCode === null && counts.has(row.mirrorTopicName) ? [OUTDATED_LAG] : []
-    if (missing !== undefined)
-      warnings.push(
-        `The failover leaves out ${missing}, which the mirror has not created. ` +
-          'Those records stay at the source, and keys map to other partitions until you add the missing ones.',
-      )
-    return warnings.length > 0 ? { ...row, warnings: [...(row.warnings ?? []), ...warnings] } : row
+    const isOutdated = isSilent && row.errorCode === null && counts.has(row.mirrorTopicName)
+    const omitted =
+      missing !== undefined &&
+      `The failover leaves out ${missing}, which the mirror has not created. ` +
+        'Those records stay at the source, and keys map to other partitions until you add the missing ones.'
+    return warned(row, [...coded('LAG_OUTDATED', isOutdated && OUTDATED_LAG), ...coded('PARTITIONS_OMITTED', omitted)])
   }
 }

@@ -1,7 +1,9 @@
 /** Reports the recovery point of a failover or its dry run: what each group repeats, and what may be lost. */
+
 import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
 import { PROGRESS_KEY, progressTopicHint, REWIND_KEY } from '../../config/recovery-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
@@ -89,10 +91,11 @@ export function reportUnrewound(
   return row => {
     if (!running.has(row.mirrorTopicName) || row.errorCode !== null) return row
     const isIgnored = request.useRecoveryPoint && !(syncs && row.recovery)
-    const warnings = [
+    const warnings = coded(
+      'GROUPS_NOT_REWOUND',
       ofTopics.get(row.mirrorTopicName),
       isIgnored && `No group is rewound, because ${syncs ? `${REWIND_KEY} is 0` : 'the link does not sync offsets'}.`,
-    ].filter(warning => typeof warning === 'string')
+    )
     return warnings.length > 0 ? { ...row, warnings: [...warnings, ...(row.warnings ?? [])] } : row
   }
 }
@@ -119,10 +122,7 @@ export function suggestProgressTopics(
   return row => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
     if (!configs || !record || row.errorCode !== null) return row
-    const hints = [progressTopicHint(configs, record.sourceTopic), ofLink, ofLeft].filter(
-      hint => typeof hint === 'string',
-    )
-    return hints.length > 0 ? { ...row, warnings: [...(row.warnings ?? []), ...hints] } : row
+    return warned(row, coded('PROGRESS_TOPIC', progressTopicHint(configs, record.sourceTopic), ofLink, ofLeft))
   }
 }
 

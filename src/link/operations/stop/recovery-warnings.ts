@@ -1,6 +1,8 @@
 /** Words what a failover's recovery point means for the groups of one topic, the possible losses first. Pure. */
+
 import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { REWIND_KEY } from '../../config/recovery-configs.ts'
 import { commitAt, isBeforeFirstCommit, rewindTarget } from '../../state/earlier-commits.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -18,7 +20,7 @@ export interface RecoveredTopic {
 
 const RISK = 'Output for records that the groups have committed may be missing, and is not produced again.'
 
-export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => string[] {
+export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => Warning[] {
   const { choice, heldBackBy, mirrors, stoppedBefore } = plan
   const pointMs = choice?.pointMs ?? 0
   const cause =
@@ -32,15 +34,16 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => s
     const uncovered = { ...topic, offsets: topic.offsets.filter(({ latest }) => latest.sinceMs >= pointMs) }
     const isRewound = choice?.rewinds && uncovered.offsets.length > 0
     const gaps = [...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
-    return [
+    const unrewound = coded(
+      'GROUPS_NOT_REWOUND',
       !choice?.rewinds && uncovered.offsets.length > 0 && latestWarning(plan, cause),
       gaps.length > 0 && `${gaps.join(' ')} ${RISK}`,
       stoppedBefore &&
         topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
         `An earlier failover left out records of these topics: ${listed(stoppedBefore.topics)}. ` +
           'Groups produce such output again only if the request names those topics too.',
-      ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : []),
-    ].filter(warning => typeof warning === 'string')
+    )
+    return [...unrewound, ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : [])]
   }
 }
 
@@ -63,18 +66,24 @@ function gapsOf({ record, offsets }: RecoveredTopic, pointMs: number): (string |
 function rewindWarnings(
   { record, offsets, mayExpire }: RecoveredTopic,
   { pointMs, cause }: { readonly pointMs: number; readonly cause: string },
-): (string | false)[] {
+): Warning[] {
   const rewound = offsets.filter(({ latest, resumesAt = latest.offset }) => resumesAt < latest.offset)
   if (rewound.length === 0) return []
   const fromStart = groupsOf(rewound.filter(({ own }) => isBeforeFirstCommit(rewindTarget(own, pointMs))))
   return [
-    mayExpire &&
-      `The restored retention of '${record.mirrorTopic}' can delete the records that its groups are to repeat. ` +
-        'Keep them with --keep-retention (keep_retention), or raise the retention at once.',
-    `Groups resume from the recovery point of ${pointText(pointMs)}, and repeat later records. ${cause}`,
-    fromStart !== '' &&
-      `These groups had no commit then, and resume at the log start offset: ${fromStart}. ` +
-        'If one of them began at the latest offset, reset it before you start it.',
+    ...coded(
+      'RETENTION_DELETES',
+      mayExpire &&
+        `The restored retention of '${record.mirrorTopic}' can delete the records that its groups are to repeat. ` +
+          'Keep them with --keep-retention (keep_retention), or raise the retention at once.',
+    ),
+    ...coded(
+      'GROUPS_REWOUND',
+      `Groups resume from the recovery point of ${pointText(pointMs)}, and repeat later records. ${cause}`,
+      fromStart !== '' &&
+        `These groups had no commit then, and resume at the log start offset: ${fromStart}. ` +
+          'If one of them began at the latest offset, reset it before you start it.',
+    ),
   ]
 }
 

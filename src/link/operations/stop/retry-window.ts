@@ -8,12 +8,12 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { sleep } from '../../../core/clock.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'
-import { LinkConfigs } from '../../config/link-configs.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
+import { isInRetryWindow, retryWindowMs } from '../../views/retry-window-view.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'admin' | 'clock' | 'logger'>
 type QueuedContext = Context & Pick<OperationContext, 'operations'>
@@ -21,19 +21,10 @@ type QueuedContext = Context & Pick<OperationContext, 'operations'>
 export const RETRY_WINDOW_POLL_MS = 1000
 /** How long the deletion of a link waits for producers. One that is connected retries within a second. */
 const DELETION_WAIT_MS = 10_000
-const NOTICE = /; Lockstep nodes lead [^;]*/
-
-export const isInRetryWindow = ({ state, retryWindow }: MirrorRecord): boolean =>
-  state === 'STOPPED' && retryWindow !== undefined
-
-function windowMsOf({ desired }: Pick<Context, 'desired'>, linkId: Uuid): number {
-  const link = desired.link(linkId)
-  return link ? new LinkConfigs(link.configs).must(RETRY_WINDOW_KEY) : 0
-}
 
 /** The partitions that the nodes must keep when this mirror stops. */
 export async function partitionsToKeep(context: Context, record: MirrorRecord): Promise<ReadonlySet<number>> {
-  return record.fence === 'forwarding' && windowMsOf(context, record.linkId) > 0
+  return record.fence === 'forwarding' && retryWindowMs(context.desired, record.linkId) > 0
     ? await retried(context, record)
     : new Set()
 }
@@ -41,18 +32,6 @@ export async function partitionsToKeep(context: Context, record: MirrorRecord): 
 async function retried({ admin }: Context, record: MirrorRecord): Promise<ReadonlySet<number>> {
   const partitions = [...record.startOffsets.keys()]
   return new Set(await admin().handOver.retriedPartitions?.(record.topicId, partitions, forwardingKeyOf(record)))
-}
-
-export const retryWindowNotice = (context: Pick<Context, 'desired'>, linkId: Uuid, topics: readonly string[]): string =>
-  `Lockstep nodes lead ${listed(topics)} for up to ${Math.ceil(windowMsOf(context, linkId) / 1000)} s after the stop, ` +
-  'to recognize the retries of forwarded producers. Keep a node running until the Kafka brokers have taken over'
-
-/** The notice for the link's mirrors that are in their retry window now, if any. */
-export function retryWindowWarnings(context: Pick<Context, 'desired'>, linkId: Uuid): string[] {
-  const topics = context.desired
-    .mirrorsOf(linkId)
-    .flatMap(record => (isInRetryWindow(record) ? record.mirrorTopic : []))
-  return topics.length > 0 ? [retryWindowNotice(context, linkId, topics)] : []
 }
 
 /**
@@ -71,7 +50,7 @@ export function advanceRetryWindow(
     const { topicId, mirrorTopic: topic, retryWindow } = record
     // Another link is making the topic a mirror again, and needs the nodes to lead it.
     const isReclaimed = [...desired.mirrorsOfTopic(topicId)].some(({ state }) => state !== 'STOPPED')
-    const isExpired = clock.nowMs() >= retryWindow.sinceMs + windowMsOf(context, record.linkId)
+    const isExpired = clock.nowMs() >= retryWindow.sinceMs + retryWindowMs(desired, record.linkId)
     const pending = isReclaimed || isExpired ? new Set<number>() : await retried(context, record)
     const awaited = clock.nowMs() < latestMs ? [...pending] : []
     // A partition that was added since the stop has no plan. It is evicted like any other once the window has ended.
@@ -81,10 +60,7 @@ export function advanceRetryWindow(
     if (awaited.length > 0) return 'open'
     const reason = isReclaimed ? 'another link has taken the topic over' : 'the Kafka brokers lead the topic'
     await changes.update(record, ({ retryWindow: _ended, ...now }) =>
-      withHistory(
-        { ...now, reason: now.reason?.replace(NOTICE, '') },
-        { event: 'retryWindowEnded', reason, timeMs: clock.nowMs() },
-      ),
+      withHistory(now, { event: 'retryWindowEnded', reason, timeMs: clock.nowMs() }),
     )
     logger.info('the retry window has ended', { topic, reason })
     return pending.size > 0 ? 'cut short' : 'ended'
@@ -92,7 +68,7 @@ export function advanceRetryWindow(
 }
 
 /** Ends the windows of a link that is being deleted, whose records hold them. Resolves to warnings. */
-export async function endRetryWindows(context: QueuedContext, linkId: Uuid): Promise<string[]> {
+export async function endRetryWindows(context: QueuedContext, linkId: Uuid): Promise<Warning[]> {
   const { desired, clock } = context
   const latestMs = clock.nowMs() + DELETION_WAIT_MS
   const cutShort = await mapAll(desired.mirrorsOf(linkId).filter(isInRetryWindow), async record => {
@@ -105,10 +81,10 @@ export async function endRetryWindows(context: QueuedContext, linkId: Uuid): Pro
   return deletionWarnings(cutShort.flat())
 }
 
-export const deletionWarnings = (topics: readonly string[]): string[] =>
-  topics.length === 0
-    ? []
-    : [
-        `The deletion ends the retry window of ${listed(topics)} after at most ${DELETION_WAIT_MS / 1000} s. ` +
-          'If a forwarded producer retries a batch from before the stop after that, the topic stores it twice.',
-      ]
+export const deletionWarnings = (topics: readonly string[]): Warning[] =>
+  coded(
+    'PRODUCERS_AT_RISK',
+    topics.length > 0 &&
+      `The deletion ends the retry window of ${listed(topics)} after at most ${DELETION_WAIT_MS / 1000} s. ` +
+        'If a forwarded producer retries a batch from before the stop after that, the topic stores it twice.',
+  )

@@ -2,6 +2,7 @@
 
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { RowReport } from './mirror-positions.ts'
@@ -11,10 +12,7 @@ type Context = Pick<OperationContext, 'desired' | 'runtime' | 'clock'>
 /** After this long, a dry run reports the previous round. */
 const PREVIEW_MS = 5000
 
-const warned = (row: AlterMirrorRow, ...warnings: string[]): AlterMirrorRow => ({
-  ...row,
-  warnings: [...(row.warnings ?? []), ...warnings],
-})
+const withNotes = (row: AlterMirrorRow, ...texts: string[]): AlterMirrorRow => warned(row, coded('SCHEMAS', ...texts))
 
 /** Reads only memory, so that a failover waits for no registry. Call it before the mirrors stop. */
 export function schemasAtFailover({ desired, runtime, clock }: Context, linkId: Uuid): RowReport {
@@ -31,7 +29,7 @@ export function schemasAtFailover({ desired, runtime, clock }: Context, linkId: 
     const mirror = desired.mirror(linkId, row.mirrorTopicName)
     if (!mirror || row.errorCode !== null) return row
     const blocker = status.blockerOf(mirror.sourceTopic)
-    return { ...warned(row, age, ...(blocker ? [`Schema sync: ${blocker.message}`] : [])), schemaSyncAgeMs: ageMs }
+    return { ...withNotes(row, age, ...(blocker ? [`Schema sync: ${blocker.message}`] : [])), schemaSyncAgeMs: ageMs }
   }
 }
 
@@ -58,9 +56,9 @@ export async function schemasAtPromote(
     const blocker = status.blockerOf(mirror.sourceTopic)?.message
     if (blocker === undefined)
       return isLate
-        ? warned(row, `A round of schema sync takes over ${PREVIEW_MS / 1000} s. A promote waits for one.`)
+        ? withNotes(row, `A round of schema sync takes over ${PREVIEW_MS / 1000} s. A promote waits for one.`)
         : row
     const partitions = row.partitions.map(one => ({ ...one, waitingFor: one.waitingFor ?? 'schema sync' }))
-    return { ...warned(row, `The promote waits for schema sync: ${blocker}`), partitions }
+    return { ...withNotes(row, `The promote waits for schema sync: ${blocker}`), partitions }
   }
 }

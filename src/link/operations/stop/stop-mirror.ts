@@ -6,6 +6,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { firstLosses } from '../../../core/lost-range.ts'
+import { coded, distinct, textsOf, type Warning } from '../../../core/warnings.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
 import { type FinalLog, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
@@ -23,8 +24,9 @@ import {
 import { keptDenyWarnings, keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 import { pointText } from '../../tasks/recovery/round-list.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
+import { retryWindowNotice } from '../../views/retry-window-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
-import { partitionsToKeep, retryWindowNotice } from './retry-window.ts'
+import { partitionsToKeep } from './retry-window.ts'
 import { splitWritersOf } from './split-transactions.ts'
 import { protectRetention, retentionAtRisk } from './stop-retention.ts'
 
@@ -47,11 +49,12 @@ export interface StopReport {
   readonly record: MirrorRecord
   /** The log end offsets after the handover's markers, by partition. */
   readonly endOffsets: readonly number[]
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
   readonly retentionBytesAtRisk?: number
 }
 
 type TopicMirrorId = Required<MirrorId>
+type PreparedHandOver = Omit<HandOverRecord, 'warnings'> & { readonly warnings: readonly Warning[] }
 
 /** Runs the steps from `stopping` (durable) to STOPPED (durable). All mirrors of the set belong to one link. */
 export async function stopMirror(context: StopContext, mirror: MirrorId, phase: StopPhase): Promise<StopReport> {
@@ -62,7 +65,9 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   // This is known only until the handover is recorded.
   const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
   // Never repeat the preparation once the handover is recorded: clients may have written to the log since.
-  const handOver = begun?.handOver ?? (await prepareHandOver(context, id, phase))
+  const handOver = begun?.handOver
+    ? { ...begun.handOver, warnings: coded('RECORDED_EARLIER', ...begun.handOver.warnings) }
+    : await prepareHandOver(context, id, phase)
   await phase.barrier()
   // The nodes may no longer have the logs after the release.
   const retention = wasReleased
@@ -82,11 +87,10 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
 
   await phase.begin('record STOPPED')
   const retryWindow = keptPartitions.size > 0 ? { plan, sinceMs: context.clock.nowMs() } : undefined
-  const notices = retryWindow ? [retryWindowNotice(context, id.linkId, [id.mirrorTopic])] : []
   const denied = keptDenyWarnings(context.desired, context.destination.fence, context.changes.current(id))
-  const warnings = [...new Set([...handOver.warnings, ...noticed, ...denied, ...notices])]
+  const warnings = distinct([...handOver.warnings, ...noticed, ...coded('WRITES_REFUSED', ...denied)])
   const point = stopping?.recovery?.rewinds ? ` with the recovery point of ${pointText(stopping.recovery.pointMs)}` : ''
-  const suffix = warnings.length === 0 ? '' : `; ${warnings.join('; ')}`
+  const suffix = warnings.length === 0 ? '' : `; ${textsOf(warnings).join('; ')}`
   const record = await context.changes.transition(
     id,
     {
@@ -97,7 +101,8 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   )
   if (!record) throw new TypeError('a stop leads to STOPPED')
   context.logger.info('mirror topic stopped', { topic: id.mirrorTopic, stopPoints: record.stopPoints.length })
-  return { record, endOffsets, warnings, ...retention }
+  const notice = coded('RETRY_WINDOW', retryWindow && retryWindowNotice(context.desired, id.linkId, [id.mirrorTopic]))
+  return { record, endOffsets, warnings: [...warnings, ...notice], ...retention }
 }
 
 /**
@@ -124,7 +129,7 @@ async function withdrawLostHandOver(context: StopContext, id: TopicMirrorId): Pr
 }
 
 /** Runs the steps that need the log to be fenced, then durably records the handover so that they never run again. */
-async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: StopPhase): Promise<HandOverRecord> {
+async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: StopPhase): Promise<PreparedHandOver> {
   const { topicId } = id
   await phase.begin('stop fetching')
   await context.runtime(id.linkId)?.stopFetching(id.mirrorTopic)
@@ -157,12 +162,19 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
   const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
 
-  const warnings = [...firstLosses(lossesOf(context.changes.current(id))), ...prepared.warnings, ...ofGroups]
+  const warnings = [
+    ...coded('RECORDS_LOST', ...firstLosses(lossesOf(context.changes.current(id)))),
+    ...prepared.warnings,
+    ...coded('GROUPS_NOT_SYNCED', ...ofGroups),
+  ]
   const taken = startOffsets.length - partitions.length
   if (taken > 0)
     warnings.push(
-      `${taken} of ${startOffsets.length} partitions of '${id.mirrorTopic}' were reassigned away from the ` +
-        'Lockstep nodes. Their logs are left unchanged',
+      ...coded(
+        'ALREADY_RELEASED',
+        `${taken} of ${startOffsets.length} partitions of '${id.mirrorTopic}' were reassigned away from the ` +
+          'Lockstep nodes. Their logs are left unchanged',
+      ),
     )
 
   await phase.begin('keep retention')
@@ -172,13 +184,13 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   // The release restores the configs before it deletes the ACLs. After a crash, only this record therefore shows
   // whether the ACLs of a topic without the fence's configs are its users'.
   const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
-  if (wasReleased) warnings.push(RELEASED_WARNING)
+  if (wasReleased) warnings.push(...coded('ALREADY_RELEASED', RELEASED_WARNING))
   const kept = wasReleased && ({ operatorAcls: ['allow', 'deny'] } as const)
-  const handOver = { plan: admin().handOver.plan(topicId), endOffsets, warnings }
+  const handOver = { plan: admin().handOver.plan(topicId), endOffsets, warnings: textsOf(warnings) }
   await context.changes.update(id, now =>
     now.stopping ? { ...now, ...kept, stopping: { ...now.stopping, handOver } } : now,
   )
-  return handOver
+  return { ...handOver, warnings }
 }
 
 /** What the stop has given up because the Kafka brokers had lost records. */

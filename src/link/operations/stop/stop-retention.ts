@@ -4,6 +4,7 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { RETENTION_KEYS, retentionLimits } from '../../../core/retention-limits.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
+import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import { trueConfigs } from '../../remote/status/source-chain.ts'
@@ -100,5 +101,5 @@ export async function withRetentionAtRisk(
   const warning =
     `The data that retention will delete from "${record.mirrorTopic}" is unknown, ` +
     'because no available Lockstep node leads one of its partitions, or can read all of it.'
-  return { ...result, warnings: [...(result.warnings ?? []), warning] }
+  return warned(result, coded('RETENTION_DELETES', warning))
 }

@@ -1,5 +1,7 @@
 /** What a mirror's handover would encounter now, including the configs that the destination would refuse. */
+
 import { messageOf } from '../../../core/errors.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import {
   blockerText,
   type Destination,
@@ -15,7 +17,7 @@ import { keptDenyWarnings } from '../acls/fence-acls.ts'
 interface ReleasePreview {
   /** Why the topic cannot become writable. */
   readonly blocker: string | undefined
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 /** A promote checks its mirrors several times a second, and a cutover has blocked the source by then. */
@@ -38,7 +40,7 @@ export async function previewHandOver(
   const { blocker } = release
   const ofRelease =
     blocker === undefined ? [] : record.startOffsets.map((_, partition) => [partition, blocker] as const)
-  const denied = keptDenyWarnings(desired, destination.fence, record)
+  const denied = coded('WRITES_REFUSED', ...keptDenyWarnings(desired, destination.fence, record))
   const ofLogs = [...blockers].filter(([partition]) => !unblocked.includes(partition))
   return { blockers: new Map([...ofRelease, ...ofLogs]), warnings: [...release.warnings, ...denied, ...warnings] }
 }
@@ -48,7 +50,7 @@ export async function previewRelease(
   { fence }: Pick<Destination, 'fence'>,
   record: MirrorRecord,
 ): Promise<ReleasePreview> {
-  if (isReleased(fence, record)) return { blocker: undefined, warnings: [RELEASED_WARNING] }
+  if (isReleased(fence, record)) return { blocker: undefined, warnings: coded('ALREADY_RELEASED', RELEASED_WARNING) }
   const { topicId, mirrorTopic, trueConfigs } = record
   try {
     const { refused = [], blocker } = (await fence?.releases?.check(topicId, trueConfigs, MAX_AGE_MS)) ?? {}

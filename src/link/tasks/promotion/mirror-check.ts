@@ -1,6 +1,7 @@
 /** Checks whether a mirror has everything that its source has. Promotes and their dry runs use the result. */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import { hasUncheckedGaps } from '../../mirror/gaps/gap-checkpoint.ts'
 import { minIsrProblem } from '../../mirror/partition/min-isr.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
@@ -22,7 +23,7 @@ export interface MirrorCheck {
   readonly isBlocked: boolean
   /** Set if the source topic has partitions that the mirror lacks. */
   readonly missing?: string
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
 }
 
 /**
@@ -68,8 +69,8 @@ export async function checkMirror(
     open.length > 0 || blockers.size > 0 || partitions.some(partition => hasUncheckedGaps(desired, record, partition))
   const missing = missingPartitions(record, topic?.partitions.length ?? 0)
   if (missing === undefined) return { record, logs, highWatermarks, waiting, isBlocked, warnings }
-  const warning = `The mirror must first create and fetch ${missing}.`
-  return { record, logs, highWatermarks, waiting, isBlocked, missing, warnings: [warning, ...warnings] }
+  const omitted = coded('PARTITIONS_OMITTED', `The mirror must first create and fetch ${missing}.`)
+  return { record, logs, highWatermarks, waiting, isBlocked, missing, warnings: [...omitted, ...warnings] }
 }
 
 /** Names the producer of each partition's oldest open transaction. This is best effort, and never fails the check. */

@@ -4,6 +4,7 @@
  */
 
 import { messageOf } from '../../../core/errors.ts'
+import { textsOf, type Warning } from '../../../core/warnings.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -52,7 +53,7 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
   const { topicId, trueConfigs: configs, reversal } = record
   const { plan, writers, givenUp: reason = '' } = reversal
   const keptAcls = keptFenceAcls(desired, record)
-  const warnings: string[] = []
+  const warnings: Warning[] = []
   try {
     if (writers === 'admitted') await takeoverOf(parts).transfer?.unstage({ topicId, plan })
     else
@@ -70,7 +71,7 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
     await report(parts, topicOf(record), `rolling back: ${messageOf(error)}`)
     throw error
   }
-  const outcome = [reason, ...warnings].join('; ')
+  const outcome = [reason, ...textsOf(warnings)].join('; ')
   await changes.transition(topicOf(record), { event: 'failover', reason: outcome })
   logReason(parts, record, outcome)
 }

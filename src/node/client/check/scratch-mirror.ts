@@ -2,6 +2,7 @@
 
 import { checkRemoval } from '../../../core/evidence.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { textsOf } from '../../../core/warnings.ts'
 import { WriteRefused } from '../../../destination/client/append/write-failures.ts'
 import type { ClientDestination } from '../../../destination/client/client-destination.ts'
 import { allow, topicPattern } from '../../../destination/client/fence/fence-rules.ts'
@@ -127,6 +128,6 @@ export class ScratchMirror {
     if (refused) throw new Error(refused.message)
     await fence?.withdraw?.(() => false)
     this.#isReleased = true
-    return warnings ?? []
+    return textsOf(warnings ?? [])
   }
 }

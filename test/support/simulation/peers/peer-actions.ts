@@ -1,6 +1,8 @@
 // What happens between the two sides at random: operators change roles, clients write and read, links go and come back,
 // processes die, disks and the network misbehave.
+
 import type { MirrorAction } from '../../../../src/core/mirror-actions.ts'
+import { textsOf } from '../../../../src/core/warnings.ts'
 import { soundDisk } from '../simulated-process.ts'
 import type { PeersRun } from './peers-run.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'
@@ -92,7 +94,7 @@ export function send(
     rows => {
       for (const { mirrorTopicName, errorMessage, warnings } of rows)
         fixture.note(
-          `${side.name} answers ${action} ${mirrorTopicName}: ${errorMessage ?? ''}${warnings?.join(' ') ?? ''}`,
+          `${side.name} answers ${action} ${mirrorTopicName}: ${errorMessage ?? ''}${textsOf(warnings).join(' ')}`,
         )
       return rows.map(({ errorMessage }) => errorMessage ?? '').find(message => message !== '') ?? ''
     },

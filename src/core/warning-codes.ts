@@ -1,0 +1,55 @@
+/** Every warning of an operation or a check, with its meaning. A code is a released name, and its text is not. */
+
+export const warningCodes = {
+  // Links
+  LINK_PROPERTY: 'A link property is valid, but probably does not do what its author intended.',
+  LINK_CHECK: 'A check of the source has found a problem that does not prevent the link.',
+  SOURCE_NOT_CHECKED: 'The source was not contacted, or did not respond to a check.',
+  LINK_NOT_PUBLISHED: 'The remote cluster cannot see the new side of a bidirectional link yet.',
+  MODE_LIMIT: 'The mode of this cluster limits what the link can do, or what it guarantees.',
+  FORWARDING_RISK: 'Forwarded producers could get errors that they do not retry.',
+  LINK_STATE_DELETED: 'The deletion of a link removes its history, and leaves its ACLs.',
+  // New mirrors
+  MIRROR_PREVIEW: 'A new mirror has a limit or a cost, such as fillers or a missing permission.',
+  CONFIG_NOT_COPIED: 'A topic config of the source is not copied.',
+  CHAIN_NOT_CHECKED: 'The clusters behind the source could not be checked for a loop.',
+  NO_TOPIC_ID: 'The source has no topic ids, so a recreated topic is not detected by its id.',
+  WRITABLE_MIRROR: 'Clients can write to the mirror.',
+  PROGRESS_TOPIC: 'A topic may need to be a progress topic, or a progress topic is not part of the action.',
+  // Records
+  RECORDS_LOST: 'The Kafka brokers have lost records that the node has dropped.',
+  RECORDS_STRANDED: 'The source has records that this cluster lacks.',
+  LAG_OUTDATED: 'The last known lag omits records that the source has received since.',
+  END_UNKNOWN: 'The end offsets or the markers of the handover could not be read.',
+  PARTITIONS_OMITTED: 'The source topic has partitions that the mirror lacks.',
+  TOPICS_LEFT_BEHIND: 'Source topics match the selection, but have no mirror.',
+  SOURCE_WRITES: 'The source topic has received writes recently, or could not be checked for them.',
+  COPY_UNCHECKED: 'A part of the mirror has not been compared with its source.',
+  COPY_DAMAGED: 'The mirror is not an exact copy.',
+  TOMBSTONE_RISK: 'The source may remove tombstones before they are mirrored.',
+  FILLERS: 'Consumers can read records that only use up offsets.',
+  CONTROL_BATCHES: 'The topic has or gets markers, which some clients cannot read.',
+  SPLIT_TRANSACTIONS: 'The failover may have kept only a part of some transactions.',
+  OPEN_TRANSACTIONS: 'The source has open transactions, or they could not be listed.',
+  RETENTION_DELETES: 'Retention deletes records soon after the stop, or its effect is unknown.',
+  TRUNCATION: 'A restore or repair truncates more than the divergent records, or exports them.',
+  // Groups
+  GROUPS_NOT_SYNCED: 'The offsets of some groups could not be synced.',
+  GROUPS_ACTIVE: 'Some groups are still active at the source.',
+  GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
+  GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',
+  // Handover
+  BROKER_UNAVAILABLE: 'A Kafka broker is out of sync, or has not confirmed a change.',
+  WRITES_REFUSED: 'The topic will refuse writes after the stop.',
+  CONFIG_NOT_RESTORED: 'The destination refuses a topic config at the stop.',
+  PRODUCERS_AT_RISK: 'A batch of a producer could be dropped or stored twice after the stop.',
+  ALREADY_RELEASED: 'The topic was made writable or reassigned without the link.',
+  RETRY_WINDOW: 'The nodes lead the topic for a time after the stop, for the retries of forwarded producers.',
+  SCHEMAS: 'Schemas may be missing or locked at the destination.',
+  WRITE_BLOCK: 'A write block stays at the source, or is missing there.',
+  REVERSE: 'A reverse waits for the other cluster, or ends without it.',
+  ACTION_PENDING: 'The action or a cutover has not finished, or cannot be recorded now.',
+  RECORDED_EARLIER: 'An earlier step has recorded the warning, and only its text is stored.',
+} as const satisfies Record<string, string>
+
+export type WarningCode = keyof typeof warningCodes
