@@ -15,6 +15,8 @@ import type { Connection, SharedApi } from './shared-requests.ts'
 /** The first versions that take many groups. */
 const BATCHED_FIND_COORDINATOR = 4
 const BATCHED_OFFSET_FETCH = 8
+/** The first version with `require_stable`. */
+const STABLE_OFFSET_FETCH = 7
 /** Share partitions need version 6. */
 const FIND_COORDINATOR = { min: 0, max: 6 }
 /** These versions can return all topics of a group, by name. */
@@ -102,30 +104,62 @@ export async function storedOffsets(groupId: string, response: Promise<Partition
 export const offsetFetch: SharedApi<string, PartitionOffset[]> = {
   keyOf,
   itemsMax,
-  async send(connection, groupIds) {
-    const version = connection.versionFor(OffsetFetchApi.key, OFFSET_FETCH)
-    const groups = groupIds.map(groupId => ({ groupId, topics: null }))
-    const fetchOne = async (group: (typeof groups)[number]) => {
-      const { errorCode, topics } = (await connection.send(OffsetFetchApi, group, { version })).response
-      return { groupId: group.groupId, errorCode, topics }
-    }
-    const results = byGroupId(
-      (version ?? 0) < BATCHED_OFFSET_FETCH
-        ? await Promise.all(groups.map(fetchOne))
-        : (await connection.send(OffsetFetchApi, { groups }, { version })).response.groups,
-    )
-    return groupId =>
-      checked(`OffsetFetch for group ${groupId}`, results.get(groupId)).topics.flatMap(({ name, partitions }) =>
-        partitions.map(entry => ({
-          topic: name,
-          partition: entry.partitionIndex,
-          offset: Number(entry.committedOffset),
-          metadata: entry.metadata ?? '',
-          leaderEpoch: entry.committedLeaderEpoch,
-          errorCode: entry.errorCode,
-        })),
-      )
+  send: (connection, groupIds) =>
+    fetchOffsets(connection, { groups: groupIds.map(groupId => ({ groupId, topics: null })), requireStable: false }),
+}
+
+export interface NamedPartitions {
+  readonly groupId: string
+  readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[]
+}
+
+export const canFetchStable = (connection: Connection): boolean =>
+  (connection.versionFor(OffsetFetchApi.key, OFFSET_FETCH) ?? 0) >= STABLE_OFFSET_FETCH
+
+/** A partition with a pending transactional commit has UNSTABLE_OFFSET_COMMIT. Needs `canFetchStable`. */
+export const stableOffsetFetch: SharedApi<NamedPartitions, PartitionOffset[]> = {
+  keyOf: ({ groupId }) => groupId,
+  itemsMax,
+  async send(connection, items) {
+    const groups = items.map(({ groupId, topics }) => ({
+      groupId,
+      topics: topics.map(({ topic: name, partitions: partitionIndexes }) => ({ name, partitionIndexes })),
+    }))
+    const offsetsOf = await fetchOffsets(connection, { groups, requireStable: true })
+    return ({ groupId }) => offsetsOf(groupId)
   },
+}
+
+interface FetchedGroup {
+  readonly groupId: string
+  readonly topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null
+}
+
+async function fetchOffsets(
+  connection: Connection,
+  { groups, requireStable }: { readonly groups: readonly FetchedGroup[]; readonly requireStable: boolean },
+): Promise<(groupId: string) => PartitionOffset[]> {
+  const version = connection.versionFor(OffsetFetchApi.key, OFFSET_FETCH)
+  const fetchOne = async (group: FetchedGroup) => {
+    const { response } = await connection.send(OffsetFetchApi, { ...group, requireStable }, { version })
+    return { groupId: group.groupId, errorCode: response.errorCode, topics: response.topics }
+  }
+  const results = byGroupId(
+    (version ?? 0) < BATCHED_OFFSET_FETCH
+      ? await Promise.all(groups.map(fetchOne))
+      : (await connection.send(OffsetFetchApi, { groups, requireStable }, { version })).response.groups,
+  )
+  return groupId =>
+    checked(`OffsetFetch for group ${groupId}`, results.get(groupId)).topics.flatMap(({ name, partitions }) =>
+      partitions.map(entry => ({
+        topic: name,
+        partition: entry.partitionIndex,
+        offset: Number(entry.committedOffset),
+        metadata: entry.metadata ?? '',
+        leaderEpoch: entry.committedLeaderEpoch,
+        errorCode: entry.errorCode,
+      })),
+    )
 }
 
 export const describeShareGroupOffsets: SharedApi<string, PartitionOffset[]> = {

@@ -35,6 +35,8 @@ export const warningCodes = {
   TRUNCATION: 'A restore or repair truncates more than the divergent records, or exports them.',
   // Groups
   GROUPS_NOT_SYNCED: 'The offsets of some groups could not be synced.',
+  GROUP_COMMITS_PENDING:
+    'A transaction at the source holds the last commit of a group, or the source cannot report that.',
   GROUPS_ACTIVE: 'Some groups are still active at the source.',
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
   GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',

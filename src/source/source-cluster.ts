@@ -18,6 +18,7 @@ import type {
   ClusterAcls,
   DescribedTransactions,
   EpochEnd,
+  GroupPartitions,
   SecretBox,
   SourceAdmin,
   SourceCluster,
@@ -31,6 +32,7 @@ import type {
   SourceSurvey,
   SourceTopic,
   SourceTopicConfig,
+  StableGroupOffsets,
   TransactionalWriters,
 } from '../link/ports/index.ts'
 import { FrameBuffers } from '../network/frame-buffers.ts'
@@ -200,6 +202,13 @@ class KafkaSourceCluster implements SourceCluster {
 
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets> {
     return this.#bounded.run(stop => this.#groups.offsets(groupIds, stop), signal)
+  }
+
+  stableGroupOffsets(
+    groups: readonly GroupPartitions[],
+    signal?: AbortSignal,
+  ): Promise<StableGroupOffsets | undefined> {
+    return this.#bounded.run(stop => this.#groups.stableOffsets(groups, stop), signal)
   }
 
   shareGroupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets | undefined> {

@@ -3,10 +3,12 @@
 import { checked } from '../client/broker-error.ts'
 import {
   type Coordinators,
+  canFetchStable,
   describeShareGroupOffsets,
   findCoordinators,
   offsetFetch,
   type PartitionOffset,
+  stableOffsetFetch,
   storedOffsets,
 } from '../client/group-requests.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
@@ -15,7 +17,15 @@ import { type BrokerCall, mergingNames, type NamesCall, perBroker } from '../cli
 import { sourceErrorOf } from '../client/source-error-of.ts'
 import { abortable } from '../core/abort.ts'
 import type { Clock } from '../core/clock.ts'
-import type { GroupOffset, SourceError, SourceGroupListing, SourceGroupOffsets } from '../link/ports/index.ts'
+import type {
+  GroupOffset,
+  GroupPartitions,
+  SourceError,
+  SourceGroupListing,
+  SourceGroupOffsets,
+  StableGroupOffsets,
+} from '../link/ports/index.ts'
+import { ErrorCode } from '../protocol/errors.ts'
 import { DescribeShareGroupOffsetsApi } from '../protocol/messages/90-describe-share-group-offsets.ts'
 import { GroupLister, type GroupListerParts } from './group-listing.ts'
 
@@ -27,6 +37,7 @@ export class SourceGroups {
   readonly #list: NamesCall<SourceGroupListing>
   readonly #findCoordinators: NamesCall<Coordinators>
   readonly #committed: ReadOffsets
+  readonly #stable: BrokerCall<GroupPartitions, PartitionOffset[]>
   readonly #shareStarts: ReadOffsets
 
   constructor({ pool, connections }: KafkaClient, clock: Clock) {
@@ -38,6 +49,7 @@ export class SourceGroups {
     this.#list = mergingNames((_, signal) => this.#lister.list(signal))
     this.#findCoordinators = mergingNames(find)
     this.#committed = perBroker(connections, offsetFetch)
+    this.#stable = perBroker(connections, stableOffsetFetch)
     this.#shareStarts = perBroker(connections, describeShareGroupOffsets)
   }
 
@@ -47,6 +59,27 @@ export class SourceGroups {
 
   offsets(groupIds: readonly string[], signal: AbortSignal): Promise<SourceGroupOffsets> {
     return this.#read(this.#committed, groupIds, signal)
+  }
+
+  /** Undefined if the source has no `require_stable`. */
+  async stableOffsets(
+    groups: readonly GroupPartitions[],
+    signal: AbortSignal,
+  ): Promise<StableGroupOffsets | undefined> {
+    if (!(await this.#pool.sendToAny(async to => canFetchStable(to), signal))) return undefined
+    const topicsOf = new Map(groups.map(({ groupId, topics }) => [groupId, topics]))
+    const pending: GroupPartitions[] = []
+    const isPending = ({ errorCode }: PartitionOffset): boolean => errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT
+    const read: ReadOffsets = async (brokerId, groupId) => {
+      const found = await this.#stable(brokerId, { groupId, topics: topicsOf.get(groupId) ?? [] })
+      const topics = [...Map.groupBy(found.filter(isPending), ({ topic }) => topic)].map(([topic, offsets]) => ({
+        topic,
+        partitions: offsets.map(({ partition }) => partition),
+      }))
+      if (topics.length > 0) pending.push({ groupId, topics })
+      return found.filter(offset => !isPending(offset))
+    }
+    return { ...(await this.#read(read, [...topicsOf.keys()], signal)), pending }
   }
 
   /** Undefined if the source does not serve DescribeShareGroupOffsets. */

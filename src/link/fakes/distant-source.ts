@@ -19,6 +19,7 @@ const ROUND_TRIPS: Partial<Record<keyof SourceCluster | keyof SourceAdmin, numbe
   endOfEpoch: 2,
   listGroups: 2,
   groupOffsets: 2,
+  stableGroupOffsets: 2,
   shareGroupOffsets: 2,
   openTransactions: 3,
 }

@@ -6,6 +6,7 @@ import {
   type DestinationGroups,
   type GroupCommit,
   type GroupOffset,
+  type GroupPartitions,
   SourceError,
   type SourceGroupOffsets,
   type SourceGroups,
@@ -41,6 +42,7 @@ export type PlacedOffsets = Map<
 interface GroupsOfSource {
   readonly groups: PlacedOffsets
   readonly shareGroups: PlacedOffsets | undefined
+  readonly pendingCommits: ReadonlyMap<string, readonly string[]> | undefined
   readonly offlineGroups: ReadonlySet<string>
   readonly isGroupListUnverified: boolean
   readonly groupStates: ReadonlyMap<string, string>
@@ -68,6 +70,28 @@ export function sourceGroups(source: GroupsOfSource, request: () => void): Sourc
     groupOffsets: async groupIds => {
       request()
       return read(source.groups, groupIds, groupId => `of ${groupId}`)
+    },
+    stableGroupOffsets: async groups => {
+      request()
+      const { pendingCommits } = source
+      if (!pendingCommits) return undefined
+      const named = (wanted: GroupPartitions, isPending: boolean): GroupPartitions => {
+        const places = pendingCommits.get(wanted.groupId) ?? []
+        const topics = wanted.topics.map(({ topic, partitions }) => ({
+          topic,
+          partitions: partitions.filter(partition => places.includes(`${topic}/${partition}`) === isPending),
+        }))
+        return { groupId: wanted.groupId, topics: topics.filter(({ partitions }) => partitions.length > 0) }
+      }
+      const stable = new Map(groups.map(group => [group.groupId, named(group, false).topics]))
+      const { offsets, failures } = read(source.groups, [...stable.keys()], groupId => `of ${groupId}`)
+      const isNamed = (groupId: string, { topic, partition }: GroupOffset) =>
+        stable.get(groupId)?.some(each => each.topic === topic && each.partitions.includes(partition))
+      return {
+        offsets: new Map([...offsets].map(([id, all]) => [id, all.filter(offset => isNamed(id, offset))])),
+        failures,
+        pending: groups.map(group => named(group, true)).filter(({ topics }) => topics.length > 0),
+      }
     },
     shareGroupOffsets: async groupIds => {
       request()

@@ -65,6 +65,8 @@ export class FakeSource implements SourceClusterFactory {
   readonly groups: PlacedOffsets = new Map()
   /** Start offsets of share groups in the same way; undefined: the source has no share groups. */
   shareGroups: PlacedOffsets | undefined = new Map()
+  /** By group, the places whose last commit has no transaction marker yet; undefined: the source cannot report that. */
+  pendingCommits: Map<string, readonly string[]> | undefined = new Map()
   /** Groups whose coordinator is offline. */
   readonly offlineGroups = new Set<string>()
   /** The link lacks the permissions to find out from the list that a coordinator is offline. */

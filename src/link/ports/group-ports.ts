@@ -43,6 +43,16 @@ export interface SourceGroupOffsets {
   readonly failures: ReadonlyMap<string, SourceError>
 }
 
+export interface GroupPartitions {
+  readonly groupId: string
+  readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[]
+}
+
+export interface StableGroupOffsets extends SourceGroupOffsets {
+  /** The partitions in which a transaction has a commit, but no marker yet. They are not in `offsets`. */
+  readonly pending: readonly GroupPartitions[]
+}
+
 /** Committed offsets of a group here. */
 export type DestinationGroup =
   | {
@@ -66,6 +76,8 @@ export interface SourceGroups {
   /** The groups of all coordinators that respond. */
   listGroups(signal?: AbortSignal): Promise<SourceGroupListing>
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets>
+  /** Reads with `require_stable`. Undefined if the source is older than Kafka 2.5. */
+  stableGroupOffsets(groups: readonly GroupPartitions[], signal?: AbortSignal): Promise<StableGroupOffsets | undefined>
   /** The start offsets of these share groups (KIP-932). Undefined if the source is older than Kafka 4.1. */
   shareGroupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets | undefined>
 }

@@ -15,7 +15,7 @@ import { keepGroupOffsets } from '../tasks/groups/group-offsets-upkeep.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { rewindReason } from '../tasks/groups/plan-group.ts'
 import { syncRemoteMirrorOffsets } from '../tasks/groups/remote-mirror-offsets.ts'
-import { localMirrors } from '../tasks/groups/synced-topics.ts'
+import { localMirrors, sourcePartitions } from '../tasks/groups/synced-topics.ts'
 import type { Round } from '../tasks/merged-rounds.ts'
 import type { SyncTaskOptions } from '../tasks/sync-task.ts'
 
@@ -36,7 +36,10 @@ export interface GroupSyncingLink {
 /** One round that syncs group offsets to the link's local mirrors. */
 export function groupOffsetsRound(parts: Parts, link: GroupSyncingLink, kind: GroupKind, onRead: () => void): Round {
   return async (mirrors, signal) => {
-    const roundParts = { ...groupsOf(parts, link, kind), signal, onRead }
+    // Any round over a topic that is being promoted may be its last.
+    const promoted = mirrors.filter(({ state }) => state === 'PENDING_STOPPED')
+    const stable = promoted.length > 0 ? { topics: sourcePartitions(promoted) } : undefined
+    const roundParts = { ...groupsOf(parts, link, kind), signal, onRead, stable }
     const errors = await syncGroupOffsets(roundParts, localMirrors(roundParts, mirrors))
     return [...errors, ...rewindErrors(link, kind, mirrors)]
   }

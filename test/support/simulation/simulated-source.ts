@@ -206,6 +206,12 @@ class SimulatedSourceCluster implements SourceCluster {
     return { offsets, failures: new Map<string, SourceError>() }
   }
 
+  /** The model's commits belong to no transaction. */
+  async stableGroupOffsets(groups: readonly { groupId: string }[], signal?: AbortSignal) {
+    const groupIds = groups.map(({ groupId }) => groupId)
+    return { ...(await this.groupOffsets(groupIds, signal)), pending: [] }
+  }
+
   async listOffsets(topic: string, partitions: readonly number[], query: Parameters<SourceCluster['listOffsets']>[2]) {
     await this.#query(query.signal)
     return new Map(

@@ -1,4 +1,6 @@
 /** Moves a group to this cluster: syncs its last offsets, and then excludes it from the offset sync. */
+
+import type { Clock } from '../../../core/clock.ts'
 import { editedFilters } from '../../../core/filter-edits.ts'
 import { listed } from '../../../core/listed.ts'
 import type { MovedGroup } from '../../api/engine-api.ts'
@@ -6,8 +8,10 @@ import { linkError } from '../../api/errors.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
 import type { GroupOffset, SourceCluster } from '../../ports/index.ts'
+import { isShareGroup } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
-import { groupKinds } from '../../tasks/groups/group-kinds.ts'
+import { readStableOffsets } from '../../tasks/groups/stable-offsets.ts'
+import { sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews } from '../../views/group-view.ts'
 import { alterLinkConfigs } from './alter-link-configs.ts'
 
@@ -36,7 +40,10 @@ export async function moveGroup(context: Context, link: string, group: string): 
     return { destinationGroup, wasExcluded: true, offsets: 0, otherTopics: [] }
   if (!isSelectedFor(filters, group, 'LOCAL_MIRROR')) throw refuse(`${FILTERS} does not select it`)
 
-  const atSource = await lastOffsets(runtime.source, group).catch(error => Promise.reject(wait(error.message)))
+  const topics = sourcePartitions(context.desired.mirrorsOf(linkId).filter(({ state }) => state !== 'STOPPED'))
+  const atSource = await lastOffsets({ source: runtime.source, clock: context.clock }, group, topics).catch(error =>
+    Promise.reject(wait(error.message)),
+  )
   const mirrorOf = ({ topic }: GroupOffset) =>
     context.desired.mirror(linkId, configs.must('cluster.link.prefix') + topic)
   const mirrored = atSource.filter(offset => (mirrorOf(offset)?.state ?? 'STOPPED') !== 'STOPPED')
@@ -70,15 +77,24 @@ export async function moveGroup(context: Context, link: string, group: string): 
 }
 
 /** Rejects while the group can still commit. Before Kafka 2.6, the source does not report that. */
-async function lastOffsets(source: SourceCluster, group: string): Promise<readonly GroupOffset[]> {
+async function lastOffsets(
+  { source, clock }: { readonly source: SourceCluster; readonly clock: Clock },
+  group: string,
+  topics: ReadonlyMap<string, number>,
+): Promise<readonly GroupOffset[]> {
   const signal = AbortSignal.timeout(TIMEOUT_MS)
   const { groups, problem } = await source.whileResponding(() => source.listGroups(signal))
   const found = groups.find(({ groupId }) => groupId === group)
   if (!found && problem) throw problem
   if (found?.state && found.state !== 'Empty' && found.state !== 'Dead')
     throw new Error('it has members at the source. Stop them')
-  const read = await groupKinds.find(kind => found && kind.keeps(found))?.atSource(source, [group], signal)
+  if (!found) return []
+  const stable = isShareGroup(found)
+    ? undefined
+    : await readStableOffsets({ source, clock, signal }, [group], { topics })
+  const read = stable ?? (await source.shareGroupOffsets([group], signal))
   const failure = read?.failures.get(group)
   if (failure) throw failure
+  if (stable?.unstable[0]) throw new Error(stable.unstable[0].reason)
   return read?.offsets.get(group) ?? []
 }

@@ -12,14 +12,14 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { type GroupComparison, type GroupsBehind, groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { rewindReason } from '../../tasks/groups/plan-group.ts'
-import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
+import { holdsSourceLog, sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 
 type Context = Pick<
   OperationContext,
   'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'runtime' | 'undisturbed' | 'journal'
 >
 
-/** A reverse waits this long for a group coordinator of the source that is loading or being replaced. */
+/** A reverse waits this long for a group coordinator of the source that is loading, or for a transaction. */
 const COORDINATOR_WAIT_MS = 5000
 
 /** Never rejects. The result is empty if the link syncs no groups. */
@@ -28,16 +28,21 @@ async function compare(context: Context, linkId: Uuid, topics: readonly string[]
   const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
   if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return []
   const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
+  const stable = { topics: sourcePartitions(mirrors) }
   const byKind = groupKinds.map(kind =>
-    groupsBehind({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }, mirrors).catch(
-      (error): GroupComparison => ({ byTopic: new Map(), problem: messageOf(error) }),
-    ),
+    groupsBehind(
+      { ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal, stable },
+      mirrors,
+    ).catch((error): GroupComparison => ({ byTopic: new Map(), problem: messageOf(error) })),
   )
   return await Promise.all(byKind)
 }
 
 const problemOf = (compared: readonly GroupComparison[]): string | undefined =>
   compared.find(({ problem }) => problem !== undefined)?.problem
+
+const unstableIn = (compared: readonly GroupComparison[], topic?: string): string | undefined =>
+  compared.flatMap(({ unstable = [] }) => unstable).find(each => each.topic === (topic ?? each.topic))?.message
 
 function groupsIn(compared: readonly GroupComparison[], topic: string): GroupsBehind {
   const found = compared.flatMap(({ byTopic }) => byTopic.get(topic) ?? [])
@@ -74,6 +79,11 @@ export async function reportGroups(
     const blocker = problem === undefined ? conflicts[0]?.reason : `the source's group offsets are unknown: ${problem}`
     const warnings = [...(row.warnings ?? [])]
     if (blocker) warnings.push(...coded('GROUPS_NOT_SYNCED', `The final offset sync waits, because ${blocker}.`))
+    // The transaction of a running application ends by itself, so it is no blocker yet.
+    const unstable = unstableIn(compared, row.mirrorTopicName)
+    const isUnverified = compared.some(ofKind => ofKind.isUnverified)
+    const waits = unstable && `The final offset sync waits for ${unstable}.`
+    warnings.push(...coded('GROUP_COMMITS_PENDING', waits, isUnverified && UNVERIFIED_COMMITS))
     if (committing.length > 0)
       warnings.push(
         ...coded(
@@ -91,6 +101,10 @@ export async function reportGroups(
     }
   }
 }
+
+const UNVERIFIED_COMMITS =
+  'A source before Kafka 2.5 does not report pending transactional commits. ' +
+  'Stop exactly-once applications a few seconds before the final offset sync, or they may repeat their last transaction.'
 
 const LATE_COMMITS = 'Stop their consumers there: commits after the final sync are not copied.'
 
@@ -113,15 +127,18 @@ export function groupGuard(
       const record = desired.mirror(linkId, topic)
       return holdsSourceLog(record) && record?.state !== 'PENDING_SYNCHRONIZE'
     })
-    const compared = await retryUntil({ clock, untilMs: clock.monotonicMs() + COORDINATOR_WAIT_MS }, async () => {
+    const untilMs = clock.monotonicMs() + COORDINATOR_WAIT_MS
+    const compared = await retryUntil({ clock, untilMs }, async () => {
       const found = await compare(context, linkId, unbegun)
       const problem = problemOf(found)
       if (problem !== undefined) throw new Error(`the source's group offsets are unknown: ${problem}`)
+      const unstable = unstableIn(found)
+      if (unstable !== undefined && clock.monotonicMs() < untilMs) throw new Error(unstable)
       return found
     })
     const reasonOf = (topic: string): string | undefined => {
       const [first] = groupsIn(compared, topic).rewound
-      return first && rewindReason(first.group, first)
+      return first ? rewindReason(first.group, first) : unstableIn(compared, topic)
     }
     const ofUnit = together ? unbegun.map(reasonOf).find(Boolean) : undefined
     return topic => ofUnit ?? reasonOf(topic)

@@ -4,6 +4,7 @@
  */
 
 import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
@@ -19,11 +20,13 @@ import {
   type GroupComparison,
   type GroupOffsetsParts,
   groupsBehind,
+  isUnstable,
   syncGroupOffsets,
+  type UnstableError,
 } from '../../tasks/groups/group-offsets-sync.ts'
 import { keepGroupOffsets } from '../../tasks/groups/group-offsets-upkeep.ts'
 import { rewindReason } from '../../tasks/groups/plan-group.ts'
-import { localMirrors } from '../../tasks/groups/synced-topics.ts'
+import { localMirrors, sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
 import type { RowReport } from './mirror-positions.ts'
@@ -38,6 +41,8 @@ type Context = Pick<
 const FIRST_RESPONSE_MS = 800
 /** The limit for a source that responds. A sync takes about five round trips. */
 const SYNC_MS = 3000
+/** How much of that the wait for pending transactional commits may take. */
+const STABLE_MS = 1000
 const NAMED_GROUPS_MAX = 10
 
 interface FinalSync {
@@ -62,8 +67,11 @@ export async function syncOffsetsForFailover(
   const upkeep = withDeadline(context.clock, FIRST_RESPONSE_MS, signal =>
     Promise.all(partsOf(signal).map(parts => keepGroupOffsets(parts, mirrors, { checksAll: true }))),
   ).catch(error => context.logger.warn('group offsets were not synced before a failover', { error: messageOf(error) }))
+  const unstable: UnstableError[] = []
   const problem = await whileSourceResponds(context, scope, async parts => {
-    const [error] = await syncGroupOffsets(parts, localMirrors(parts, mirrors))
+    const errors = await syncGroupOffsets(parts, localMirrors(parts, mirrors))
+    for (const each of errors.filter(isUnstable)) unstable.push(each)
+    const error = errors.find(each => !isUnstable(each))
     if (error) throw new Error(error.message)
   })
   await upkeep
@@ -79,7 +87,7 @@ export async function syncOffsetsForFailover(
     const groups = summarize(ofTopic, row)
     const failure = problem !== undefined && `The final offset sync failed (${problem}). ${REPROCESSING}`
     const warnings = coded('GROUPS_NOT_SYNCED', failure, ...unsyncedWarning(groups, problem))
-    return withGroups(row, groups, warnings)
+    return withUnstable(withGroups(row, groups, warnings), unstable)
   }
   return { report }
 }
@@ -127,7 +135,11 @@ export async function previewOffsetsForFailover(
       coded('GROUPS_NOT_SYNCED', `A final offset sync is not possible now (${problem}). ${REPROCESSING}`),
     )
   }
-  return { report, previews: new Map(compared.flatMap(({ records = [] }) => [...records])) }
+  const unstable = compared.flatMap(ofKind => ofKind.unstable ?? [])
+  return {
+    report: row => withUnstable(report(row), unstable),
+    previews: new Map(compared.flatMap(({ records = [] }) => [...records])),
+  }
 }
 
 const REPROCESSING = 'Consumers repeat what they have processed since the last sync, even with exactly-once semantics.'
@@ -158,6 +170,7 @@ async function whileSourceResponds(
   const members = states.points
     .members()
     .filter(({ mirrorTopic, state }) => names.has(mirrorTopic) || state === 'STOPPED')
+  const stable = { topics: sourcePartitions(mirrors), timeoutMs: STABLE_MS }
   const rounds: Promise<unknown>[] = []
   const onRead = (): void => {
     if (!takesRecoveryPoints(configs)) return
@@ -167,7 +180,7 @@ async function whileSourceResponds(
   try {
     return await withDeadline(clock, SYNC_MS, async signal => {
       await withDeadline(clock, FIRST_RESPONSE_MS, probe => source.describeTopics(oneTopic, probe).catch(unlessRefusal))
-      const results = await Promise.allSettled(partsOf(signal).map(parts => work({ ...parts, onRead })))
+      const results = await Promise.allSettled(partsOf(signal).map(parts => work({ ...parts, onRead, stable })))
       const failed = results.find(result => result.status === 'rejected')
       return failed && messageOf(failed.reason)
     })
@@ -216,6 +229,21 @@ function unsyncedWarning(groups: readonly GroupOffsetAge[], problem: string | un
   return [
     `These groups may not resume from the source's last commit: ${names.slice(0, NAMED_GROUPS_MAX).join(', ')}${more}.`,
   ]
+}
+
+/** A group whose first commit is pending has no entry yet. */
+function withUnstable(row: AlterMirrorRow, all: readonly UnstableError[]): AlterMirrorRow {
+  const unstable = all.filter(({ topic }) => topic === row.mirrorTopicName)
+  if (unstable.length === 0) return row
+  const groups = new Map(row.groupOffsets?.map(each => [each.group, each]))
+  for (const { group, reason } of unstable) {
+    const { state = 'SYNCED', ageMs = null } = groups.get(group) ?? {}
+    if (state === 'SYNCED') groups.set(group, { group, ageMs, state: 'STALE', reason })
+  }
+  const warning =
+    'These groups may repeat their last transaction, because a failover does not wait for it to end at the source: ' +
+    `${listed(unstable.map(({ group }) => group).sort())}.`
+  return withGroups(row, [...groups.values()], coded('GROUP_COMMITS_PENDING', warning))
 }
 
 function withGroups(

@@ -14,10 +14,31 @@ import { kindOf } from './group-kinds.ts'
 import type { GroupOffsetStatus } from './group-sync-states.ts'
 import { type GroupsToSyncParts, groupsToSync } from './groups-to-sync.ts'
 import { placeText, planGroup, type Rewind, recordOf, rewindOf } from './plan-group.ts'
+import { UNSTABLE_REMEDY, type UnstableCommit } from './stable-offsets.ts'
 import { localMirrors, type SyncedTopics } from './synced-topics.ts'
 import { type GroupToSync, type WriteGroupParts, writeGroup } from './write-group.ts'
 
 export interface GroupOffsetsParts extends WriteGroupParts, GroupsToSyncParts {}
+
+/** A final sync has read a commit that may not be the group's last. */
+export interface UnstableError extends Required<TaskError> {
+  readonly reason: string
+}
+
+export const isUnstable = (error: TaskError): error is UnstableError => 'reason' in error
+
+function unstableErrors(
+  { groupPrefix }: GroupOffsetsParts,
+  { topics }: SyncedTopics,
+  unstable: readonly UnstableCommit[] = [],
+): UnstableError[] {
+  const names = new Map(topics.map(({ remoteTopic, topic }) => [remoteTopic, topic]))
+  return unstable.map(({ sourceGroup, sourceTopic, reason }) => {
+    const group = `${groupPrefix}${sourceGroup}`
+    const message = `group ${group}: ${reason}. ${UNSTABLE_REMEDY}`
+    return { code: 'INTERNAL_ERROR', message, group, topic: names.get(sourceTopic) ?? sourceTopic, reason }
+  })
+}
 
 /** One round over the groups of these topics. Every known row ends up renewed, removed, or marked with a problem. */
 export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedTopics): Promise<readonly TaskError[]> {
@@ -63,7 +84,7 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
     else if (topics.isSynced(row.topic, row.partition)) deleted.push(row)
   }
   await inWaves([...Map.groupBy(deleted, row => row.group)], ([group, rows]) => release(parts, group, rows))
-  return errors
+  return [...errors, ...unstableErrors(parts, topics, found.unstable)]
 }
 
 /** The source no longer has these offsets. The link leaves its copies in place, but lets them expire. */
@@ -101,6 +122,9 @@ export interface GroupComparison {
   readonly records?: ReadonlyMap<string, readonly WrittenOffset[]>
   /** Why some groups could not be read at the source. They are in no list. */
   readonly problem: string | undefined
+  readonly unstable?: readonly UnstableError[]
+  /** The source cannot report pending transactional commits, and a group reads these mirrors. */
+  readonly isUnverified?: boolean
 }
 
 /** Compares both clusters for a dry run, by mirror topic. It reads every group once and writes nothing. */
@@ -118,11 +142,19 @@ export async function groupsBehind(
     .filter(row => row.topicType === 'LOCAL_MIRROR' && kindOf(row.commit) === kind && byTopic.has(row.topic))
     .map(({ sourceGroup }) => sourceGroup)
     .filter(group => isSelectedFor(filters, group, 'LOCAL_MIRROR'))
-  const { groups, errors } = await groupsToSync(parts, localMirrors(parts, mirrors), { sequence: 0, knownGroups })
+  const topics = localMirrors(parts, mirrors)
+  const { groups, errors, unstable, isUnverified } = await groupsToSync(parts, topics, { sequence: 0, knownGroups })
   const records = new Map<string, readonly WrittenOffset[]>()
   await inWaves(groups, async group => void records.set(group.group, await compareGroup(parts, group, byTopic)))
   // No sync runs for a kind that this cluster lacks, so no sync waits for it.
-  return { byTopic, records, problem: kind.missingHere(destination) === undefined ? errors[0]?.message : undefined }
+  const problem = kind.missingHere(destination) === undefined ? errors[0]?.message : undefined
+  return {
+    byTopic,
+    records,
+    problem,
+    unstable: unstableErrors(parts, topics, unstable),
+    isUnverified: isUnverified === true && groups.length > 0,
+  }
 }
 
 /** Resolves to the state record that a sync would write. */

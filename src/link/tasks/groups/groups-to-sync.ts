@@ -10,6 +10,7 @@ import { type GroupKind, shareGroupKind } from './group-kinds.ts'
 import type { GroupSyncStates } from './group-sync-states.ts'
 import { listSourceGroups } from './list-source-groups.ts'
 import { clampedOffset, type SourceCommit, type WantedOffset } from './plan-group.ts'
+import { readStableOffsets, type StableOffsets, type StableRead } from './stable-offsets.ts'
 import type { SyncedTopic, SyncedTopics } from './synced-topics.ts'
 import type { GroupToSync } from './write-group.ts'
 
@@ -25,11 +26,13 @@ export interface GroupsToSyncParts {
   readonly groupPrefix: string
   /** Called when commits for the link's mirrors have been read, which a new round can then cover. */
   readonly onRead?: () => void
+  /** Set for a final sync and its preview. */
+  readonly stable?: StableRead | undefined
   readonly clock: Clock
   readonly signal: AbortSignal
 }
 
-interface FoundGroups {
+interface FoundGroups extends Partial<Pick<StableOffsets, 'unstable' | 'isUnverified'>> {
   readonly groups: readonly GroupToSync[]
   readonly errors: TaskError[]
   /** True if the source has no groups of this kind, or does not report their offsets. */
@@ -50,7 +53,10 @@ export async function groupsToSync(
   const chosen = all.filter(group => kind.keeps(group) && isSelectedFor(filters, group.groupId, of.topicType))
   const listed = new Set(chosen.map(({ groupId }) => groupId))
   // A group can be missing from the list while its coordinator moves. Only OffsetFetch proves that offsets are gone.
-  const found = await kind.atSource(source, [...new Set([...listed, ...(kind.expires ? knownGroups : [])])], signal)
+  const groupIds = [...new Set([...listed, ...(kind.expires ? knownGroups : [])])]
+  const stable =
+    parts.stable && kind !== shareGroupKind ? await readStableOffsets(parts, groupIds, parts.stable) : undefined
+  const found = stable ?? (await kind.atSource(source, groupIds, signal))
   if (!found) return { groups: [], errors: [], isMissing: true, problemOf: () => undefined }
   const hasChanged = parts.states.activity.observe(clock, found.offsets)
   const read = {
@@ -79,6 +85,7 @@ export async function groupsToSync(
       ...failed.values(),
     ],
     isMissing: false,
+    ...(stable && { unstable: stable.unstable, isUnverified: stable.isUnverified }),
     problemOf: ({ sourceGroup, topic }) =>
       confirmed.names.has(topic)
         ? (

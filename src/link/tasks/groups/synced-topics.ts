@@ -70,6 +70,10 @@ export function localMirrors(
   }
 }
 
+/** The number of partitions of each mirror, by its source topic. */
+export const sourcePartitions = (mirrors: readonly MirrorRecord[]): Map<string, number> =>
+  new Map(mirrors.map(({ sourceTopic, startOffsets }) => [sourceTopic, startOffsets.length]))
+
 /** Whether the topic is a mirror that is neither stopping nor still being turned into one. */
 export const holdsSourceLog = (record: MirrorRecord | undefined): boolean =>
   record !== undefined && record.stopping === undefined && meaningful.has(record.failedFrom ?? record.state)
