@@ -4,10 +4,7 @@ import { abortable } from '../core/abort.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { OffsetFetchApi } from '../protocol/messages/09-offset-fetch.ts'
 import { FindCoordinatorApi } from '../protocol/messages/10-find-coordinator.ts'
-import { DescribeGroupsApi } from '../protocol/messages/15-describe-groups.ts'
 import { ListGroupsApi } from '../protocol/messages/16-list-groups.ts'
-import { ConsumerGroupDescribeApi } from '../protocol/messages/69-consumer-group-describe.ts'
-import { ShareGroupDescribeApi } from '../protocol/messages/77-share-group-describe.ts'
 import { DescribeShareGroupOffsetsApi } from '../protocol/messages/90-describe-share-group-offsets.ts'
 import { checked, hasErrorCode } from './broker-error.ts'
 import type { Connection, SharedApi } from './shared-requests.ts'
@@ -21,8 +18,6 @@ const STABLE_OFFSET_FETCH = 7
 const FIND_COORDINATOR = { min: 0, max: 6 }
 /** These versions can return all topics of a group, by name. */
 const OFFSET_FETCH = { min: 2, max: 9 }
-/** These versions report an unknown group, or one of another protocol, as Dead. */
-const DESCRIBE_GROUPS = { min: 0, max: 5 }
 /** A group can have thousands of offsets or members. */
 const itemsMax = 1000
 
@@ -55,11 +50,11 @@ export async function findCoordinators(
 /** The groups that one broker coordinates. `type` is in lower case. */
 export async function listGroups(
   connection: Connection,
-  brokerId: number,
+  brokerId?: number,
 ): Promise<{ groupId: string; protocolType: string; type: string; state: string }[]> {
   const version = connection.versionFor(ListGroupsApi.key, { min: 0, max: 5 })
   const { response } = await connection.send(ListGroupsApi, {}, { version })
-  const { groups } = checked(`ListGroups on broker ${brokerId}`, response)
+  const { groups } = checked(brokerId === undefined ? 'ListGroups' : `ListGroups on broker ${brokerId}`, response)
   return groups.map(({ groupId, protocolType, groupType, groupState }) => ({
     groupId,
     protocolType,
@@ -177,33 +172,4 @@ export const describeShareGroupOffsets: SharedApi<string, PartitionOffset[]> = {
       )
     }
   },
-}
-
-/** Covers the classic and the consumer group protocol. */
-export const groupHasMembers: SharedApi<string, boolean> = {
-  keyOf,
-  itemsMax,
-  async send(connection, groups) {
-    const version = connection.versionFor(DescribeGroupsApi.key, DESCRIBE_GROUPS)
-    const classic = (await connection.send(DescribeGroupsApi, { groups }, { version })).response.groups
-    const groupIds = classic.filter(({ groupState }) => groupState === 'Dead').map(({ groupId }) => groupId)
-    if (groupIds.length === 0 || connection.versionFor(ConsumerGroupDescribeApi.key) === undefined)
-      return hasMembersIn(classic)
-    const request = { groupIds, includeAuthorizedOperations: false }
-    return hasMembersIn([...classic, ...(await connection.send(ConsumerGroupDescribeApi, request)).response.groups])
-  },
-}
-
-export const shareGroupHasMembers: SharedApi<string, boolean> = {
-  keyOf,
-  itemsMax,
-  async send(connection, groupIds) {
-    const { response } = await connection.send(ShareGroupDescribeApi, { groupIds, includeAuthorizedOperations: false })
-    return hasMembersIn(response.groups)
-  },
-}
-
-function hasMembersIn(groups: readonly { groupId: string; members: readonly unknown[] }[]): (id: string) => boolean {
-  const active = byGroupId(groups.filter(({ members }) => members.length > 0))
-  return groupId => active.has(groupId)
 }

@@ -2,9 +2,9 @@
 
 import type { BrokerClient } from '../client/broker-client.ts'
 import { BrokerError, checked } from '../client/broker-error.ts'
+import { groupMembers } from '../client/group-members.ts'
 import {
   findCoordinators,
-  groupHasMembers,
   listGroups,
   offsetFetch,
   type PartitionOffset,
@@ -111,8 +111,8 @@ export class HostCluster {
   }
 
   async hasMembers(groupId: string): Promise<boolean> {
-    const response = perBroker(this.kafka.connections, groupHasMembers)(await this.coordinatorOf(groupId), groupId)
-    return await checkCall(response, `describe group ${groupId}`)
+    const response = perBroker(this.kafka.connections, groupMembers)(await this.coordinatorOf(groupId), groupId)
+    return (await checkCall(response, `describe group ${groupId}`)).hasMembers
   }
 
   /** `offsets` are by partition. The group must have no members. */

@@ -24,6 +24,13 @@ interface Members {
   readonly consumer: ReadonlySet<string>
 }
 
+const ofOtherType = ({ groupIds }: ConsumerGroupDescribeRequest) => ({
+  groups: groupIds.map(groupId => {
+    const errorCode = ErrorCode.GROUP_ID_NOT_FOUND
+    return { errorCode, groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] }
+  }),
+})
+
 const describing = (members: Members) => ({
   DescribeGroupsRequest: ({ groups }: DescribeGroupsRequest) => ({
     groups: groups.map(groupId => ({
@@ -45,6 +52,8 @@ const describing = (members: Members) => ({
         : [],
     })),
   }),
+  ShareGroupDescribeRequest: ofOtherType,
+  StreamsGroupDescribeRequest: ofOtherType,
   ConsumerGroupDescribeRequest: ({ groupIds }: ConsumerGroupDescribeRequest) => ({
     groups: groupIds.map(groupId => ({
       errorCode: 0,
@@ -176,7 +185,6 @@ test('share groups share their reads, and each has its own result', async () => 
     DescribeShareGroupOffsetsRequest: () => ({
       groups: Object.entries(codes).map(([groupId, errorCode]) => ({ groupId, errorCode, topics })),
     }),
-    ShareGroupDescribeRequest: () => ({ groups: [] }),
     AlterShareGroupOffsetsRequest: () => ({ errorCode: ErrorCode.NON_EMPTY_GROUP, responses: [] }),
   })
   for (const id of Object.keys(codes)) coordinator.set(id, 1)

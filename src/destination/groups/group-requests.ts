@@ -2,16 +2,11 @@
 
 import { BrokerError } from '../../client/broker-error.ts'
 import { ConnectionLanes, type ConnectionOpener } from '../../client/connection-lanes.ts'
-import {
-  describeShareGroupOffsets,
-  groupHasMembers,
-  hasOffset,
-  offsetFetch,
-  type PartitionOffset,
-  shareGroupHasMembers,
-} from '../../client/group-requests.ts'
+import { groupMembers } from '../../client/group-members.ts'
+import { describeShareGroupOffsets, hasOffset, offsetFetch, type PartitionOffset } from '../../client/group-requests.ts'
 import { type BrokerCall, type Connection, type Connections, perBroker } from '../../client/shared-requests.ts'
 import { sleep } from '../../core/clock.ts'
+import type { GroupMembership } from '../../core/group-members.ts'
 import {
   type DestinationGroup,
   type GroupCommit,
@@ -45,24 +40,22 @@ export class GroupRequests {
   /** By group: resolves when its last commit without a response is too old to arrive. */
   readonly #lostCommits = new Map<string, Promise<void>>()
   readonly #offsets: BrokerCall<string, PartitionOffset[]>
-  readonly #hasMembers: BrokerCall<string, boolean>
+  readonly #members: BrokerCall<string, GroupMembership>
   readonly #shareOffsets: BrokerCall<string, PartitionOffset[]>
-  readonly #hasShareMembers: BrokerCall<string, boolean>
 
   constructor(options: GroupRequestsOptions) {
     this.#options = options
     this.#coordinators = new GroupCoordinators(options)
     this.#lanes = new ConnectionLanes(options.brokers, options.clock)
     this.#offsets = perBroker(options.brokers, offsetFetch)
-    this.#hasMembers = perBroker(options.brokers, groupHasMembers)
+    this.#members = perBroker(options.brokers, groupMembers)
     this.#shareOffsets = perBroker(options.brokers, describeShareGroupOffsets)
-    this.#hasShareMembers = perBroker(options.brokers, shareGroupHasMembers)
   }
 
   async read(groupId: string): Promise<DestinationGroup> {
     await this.#lostCommits.get(groupId)
     const result = await this.#coordinators.send(groupId, id =>
-      Promise.all([this.#offsets(id, groupId), this.#hasMembers(id, groupId)]),
+      Promise.all([this.#offsets(id, groupId), this.#members(id, groupId)]),
     )
     return typeof result === 'number' ? unreadable(result, { groupId }) : groupOf(...result)
   }
@@ -70,9 +63,9 @@ export class GroupRequests {
   async readShareStarts(groupId: string): Promise<DestinationGroup> {
     await this.#lostCommits.get(groupId)
     const result = await this.#coordinators.send(groupId, id =>
-      Promise.all([this.#shareOffsets(id, groupId), this.#hasShareMembers(id, groupId)]),
+      Promise.all([this.#shareOffsets(id, groupId), this.#members(id, groupId)]),
     )
-    if (result === ErrorCode.GROUP_ID_NOT_FOUND) return groupOf([], false)
+    if (result === ErrorCode.GROUP_ID_NOT_FOUND) return groupOf([], { hasMembers: false, members: [] })
     if (typeof result === 'number') return unreadable(result, { groupId })
     const failed = result[0].find(({ errorCode }) => errorCode !== ErrorCode.NONE)
     return failed ? unreadable(failed.errorCode, { groupId, topic: failed.topic }) : groupOf(...result)
@@ -119,7 +112,7 @@ function unreadable(errorCode: number, of: { groupId: string; topic?: string }):
   return { kind: 'retriable', message: refusalText(errorCode, of) }
 }
 
-const groupOf = (offsets: readonly PartitionOffset[], hasMembers: boolean): DestinationGroup => ({
+const groupOf = (offsets: readonly PartitionOffset[], { hasMembers }: GroupMembership): DestinationGroup => ({
   kind: 'offsets',
   offsets: offsets
     .filter(hasOffset)

@@ -14,6 +14,10 @@ import { ErrorCode } from '../../../protocol/errors.ts'
 import { DescribeGroupsApi } from '../../../protocol/messages/15-describe-groups.ts'
 import { ConsumerGroupDescribeApi } from '../../../protocol/messages/69-consumer-group-describe.ts'
 import { ShareGroupDescribeApi } from '../../../protocol/messages/77-share-group-describe.ts'
+import {
+  StreamsGroupDescribeApi,
+  type StreamsGroupDescribeResponse,
+} from '../../../protocol/messages/89-streams-group-describe.ts'
 import type { GroupAdmin, GroupLagView, GroupView } from '../../../rest/cluster-ports.ts'
 import { classicView, foreignView, lagViews, modernView } from '../../rest/group-admin.ts'
 import { forRest, refusal } from './rest-errors.ts'
@@ -80,6 +84,32 @@ export class ClientGroupAdmin implements GroupAdmin {
 /** These versions report an unknown group, or one of another protocol, as Dead. */
 const DESCRIBE_GROUPS = { min: 0, max: 5 }
 
+/** An active task reads its partition of each input topic of its subtopology. */
+function streamsView({
+  groupId,
+  groupState,
+  topology,
+  members,
+}: StreamsGroupDescribeResponse['groups'][number]): GroupView {
+  const inputs = new Map(
+    topology?.subtopologies?.map(({ subtopologyId, sourceTopics, repartitionSourceTopics }) => [
+      subtopologyId,
+      [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)],
+    ]),
+  )
+  return {
+    ...foreignView({ groupId, groupState, groupType: 'streams' }),
+    members: members.map(({ memberId, instanceId, clientId, assignment }) => ({
+      memberId,
+      instanceId,
+      clientId,
+      assignment: assignment.activeTasks.flatMap(({ subtopologyId, partitions }) =>
+        (inputs.get(subtopologyId) ?? []).flatMap(topic => partitions.map(partition => ({ topic, partition }))),
+      ),
+    })),
+  }
+}
+
 /** The result is undefined for an unknown group. */
 const describeGroups: SharedApi<string, GroupView | undefined> = {
   keyOf: groupId => groupId,
@@ -99,6 +129,12 @@ const describeGroups: SharedApi<string, GroupView | undefined> = {
         : connection.send(ShareGroupDescribeApi, request))
       for (const group of described.groups)
         if (group.errorCode === ErrorCode.NONE) modern.set(group.groupId, modernView(type, group))
+    }
+    const groupIds = undescribed()
+    if (groupIds.length > 0 && connection.versionFor(StreamsGroupDescribeApi.key) !== undefined) {
+      const request = { groupIds, includeAuthorizedOperations: false }
+      for (const group of (await connection.send(StreamsGroupDescribeApi, request)).response.groups)
+        if (group.errorCode === ErrorCode.NONE) modern.set(group.groupId, streamsView(group))
     }
     return groupId => {
       const group = checked(`DescribeGroups for group ${groupId}`, classic.get(groupId))
