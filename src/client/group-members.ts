@@ -67,7 +67,7 @@ function describeOtherTypes(connection: Connection, groupIds: readonly string[])
 
 const byGroupId = (groups: readonly DescribedGroup[]): Described => new Map(groups.map(group => [group.groupId, group]))
 
-function memberOf(member: DescribedGroup['members'][number]): GroupMember {
+export function memberOf(member: DescribedGroup['members'][number]): GroupMember {
   const { memberId, clientId, clientHost } = member
   return { memberId, clientId, clientHost, instanceId: member.instanceId ?? member.groupInstanceId ?? null }
 }

@@ -57,7 +57,10 @@ test('a consumer group of the newer protocol is in use while it has members, and
   await client.commit(3)
   const commit = { groupId: 'g', offsets: [{ topic: 't', partition: 0, offset: 5, metadata: '' }] }
   const offsets = [{ topic: 't', partition: 0, offset: 3, metadata: '' }]
-  deepEqual(await readGroup(groups, 'g', controller.image), { kind: 'offsets', offsets, hasMembers: true })
+  const inUse = await readGroup(groups, 'g', controller.image)
+  const [memberId] = groups.consumers.find('g')?.members.map(member => member.memberId) ?? []
+  const members = [{ memberId, clientId: 'client', clientHost: '/127.0.0.1', instanceId: null }]
+  deepEqual(inUse, { kind: 'offsets', offsets, hasMembers: true, members })
   deepEqual((await commitToGroup(groups, commit, controller.image)).kind, 'in-use')
   await client.leave()
   const committing = commitToGroup(groups, commit, controller.image)

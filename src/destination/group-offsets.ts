@@ -1,5 +1,6 @@
 /** Reads the group offsets of a standalone node for links, and commits them as a non-member. */
 
+import { memberOf } from '../client/group-members.ts'
 import type { GroupCoordinator } from '../coordinator/groups/group-coordinator.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
 import type { DestinationGroup, GroupCommit, GroupOffset } from '../link/ports/index.ts'
@@ -42,8 +43,11 @@ export async function readGroup(
       }),
   )
   const group = groups.describeGroup(groupId).group ?? groups.consumers.find(groupId)
-  return { kind: 'offsets', offsets, hasMembers: (group?.members.length ?? 0) > 0 }
+  return { kind: 'offsets', offsets, ...membershipOf(group?.members) }
 }
+
+export const membershipOf = (members: readonly Parameters<typeof memberOf>[0][] = []) =>
+  members.length > 0 ? { hasMembers: true, members: members.map(memberOf) } : { hasMembers: false }
 
 /**
  * The coordinator checks that the group is empty and stores the offsets in one step, so no consumer joins in between.

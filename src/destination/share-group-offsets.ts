@@ -2,7 +2,7 @@
 import type { GroupCoordinator } from '../coordinator/groups/group-coordinator.ts'
 import type { Destination, DestinationGroup, GroupCommit, GroupOffset } from '../link/ports/index.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
-import { listGroupIds } from './group-offsets.ts'
+import { listGroupIds, membershipOf } from './group-offsets.ts'
 
 export type LinkedShareGroups = Pick<GroupCoordinator, 'ensureTopic' | 'listGroups'> & {
   readonly shares: Pick<GroupCoordinator['shares'], 'isEnabled' | 'describeOffsets' | 'alterOffsets' | 'find'>
@@ -29,9 +29,8 @@ async function readStarts(groups: LinkedShareGroups, groupId: string): Promise<D
   )
   const failed = starts.find(start => start.errorCode !== ErrorCode.NONE)
   if (failed) return { kind: 'retriable', message: errorName(failed.errorCode) }
-  const hasMembers = (groups.shares.find(groupId)?.members.length ?? 0) > 0
   const offsets = starts.filter(({ offset }) => offset >= 0).map(({ errorCode: _, ...offset }) => offset)
-  return { kind: 'offsets', offsets, hasMembers }
+  return { kind: 'offsets', offsets, ...membershipOf(groups.shares.find(groupId)?.members) }
 }
 
 export async function setStarts(

@@ -17,6 +17,7 @@ import { clientSchema } from '../client/properties/parse-client-properties.ts'
 import { perBroker } from '../client/shared-requests.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
 import { systemClock } from '../core/clock.ts'
+import type { GroupMembership } from '../core/group-members.ts'
 import { silentLogger } from '../core/logger.ts'
 import { isTransientSourceError, SourceError } from '../core/source-error.ts'
 import { retryUntil } from '../core/time-limit.ts'
@@ -110,9 +111,9 @@ export class HostCluster {
       .sort()
   }
 
-  async hasMembers(groupId: string): Promise<boolean> {
+  async members(groupId: string): Promise<GroupMembership> {
     const response = perBroker(this.kafka.connections, groupMembers)(await this.coordinatorOf(groupId), groupId)
-    return (await checkCall(response, `describe group ${groupId}`)).hasMembers
+    return await checkCall(response, `describe group ${groupId}`)
   }
 
   /** `offsets` are by partition. The group must have no members. */

@@ -19,7 +19,7 @@ function fakeCluster(topicId: string, clusterId = 'cluster'): { cluster: HostClu
     retrying: (work: () => unknown) => work(),
     groups: async () => [],
     groupOffsets: async () => [],
-    hasMembers: async () => false,
+    members: async () => ({ hasMembers: false, members: [] }),
   }
   return { cluster: cluster as unknown as HostCluster, lookups }
 }

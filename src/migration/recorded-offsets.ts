@@ -1,9 +1,11 @@
 /** Records the positions of groups in MirrorMaker's topics as source offsets, and commits them on the mirrors. */
+
 import { hash } from 'node:crypto'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
 import { mapBounded } from '../core/bounded-work.ts'
 import { messageOf } from '../core/errors.ts'
+import { leavingText, membersText } from '../core/group-members.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
 import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
 import { parsedJson } from '../link/config/filter-json.ts'
@@ -97,8 +99,11 @@ export async function recordOffsets(clusters: Clusters, selection: Selection): P
       },
     )
     if (committed.length === 0) return []
-    if (await target.retrying(() => target.hasMembers(group)))
-      throw new Error(`group "${group}" has members at the target, so its position still changes. Stop them first`)
+    const { hasMembers, members } = await target.retrying(() => target.members(group))
+    if (hasMembers)
+      throw new Error(
+        `group "${group}" has members at the target${membersText(members)}, so its position still changes. ${leavingText(members)}`,
+      )
     const atSource = await source
       .retrying(() => source.groupOffsets(group))
       .catch(error => {
@@ -253,8 +258,8 @@ export async function commitOffsets(
       const due = (await mapBounded(rows, CONCURRENT_READS, checked)).filter(({ topic, partition, offset }) =>
         current.every(one => one.topic !== topic.name || one.partition !== partition || one.offset < offset),
       )
-      if (due.length > 0 && (await cluster.retrying(() => cluster.hasMembers(group))))
-        throw new Error('the group has members. Stop them, and try again')
+      const { hasMembers, members } = due.length > 0 ? await cluster.retrying(() => cluster.members(group)) : {}
+      if (hasMembers) throw new Error(`the group has members${membersText(members)}. ${leavingText(members)}`)
       for (const [topic, ofTopic] of dryRun ? [] : Map.groupBy(due, ({ topic }) => topic))
         await cluster.retrying(() =>
           cluster.commitOffsets(

@@ -1,7 +1,9 @@
 /** Removes what the nodes of joined mode or client mode keep in a Kafka cluster, once the last node has stopped. */
+
 import { type Acl, exactFilter } from '../client/acl-requests.ts'
 import { deleteTopics } from '../client/topic-requests.ts'
 import { checkRemoval, coveredBy } from '../core/evidence.ts'
+import { membersText } from '../core/group-members.ts'
 import { listed } from '../core/listed.ts'
 import { randomUuid, ZERO_UUID } from '../core/uuid.ts'
 import { isProbe } from '../destination/client/fence/default-access.ts'
@@ -106,8 +108,8 @@ async function joinedNodes(cluster: HostCluster): Promise<number[]> {
 }
 
 async function clientGrants(cluster: HostCluster): Promise<Acl[]> {
-  if (await cluster.retrying(() => cluster.hasMembers(nodesGroupId)))
-    throw new Error(`a node in client mode is running. ${STOP_THEM}`)
+  const { hasMembers, members } = await cluster.retrying(() => cluster.members(nodesGroupId))
+  if (hasMembers) throw new Error(`a node in client mode is running${membersText(members)}. ${STOP_THEM}`)
   const { state, stored } = await clientModeState(cluster)
   requireNoLinks(state)
   return storedGrants(stored)

@@ -8,6 +8,7 @@ import { ListOffsetsApi } from '../protocol/messages/02-list-offsets.ts'
 import { MetadataApi } from '../protocol/messages/03-metadata.ts'
 import { OffsetFetchApi } from '../protocol/messages/09-offset-fetch.ts'
 import { FindCoordinatorApi } from '../protocol/messages/10-find-coordinator.ts'
+import { DescribeGroupsApi } from '../protocol/messages/15-describe-groups.ts'
 import { ListGroupsApi } from '../protocol/messages/16-list-groups.ts'
 import { ApiVersionsApi } from '../protocol/messages/18-api-versions.ts'
 import { OffsetForLeaderEpochApi } from '../protocol/messages/23-offset-for-leader-epoch.ts'
@@ -19,6 +20,9 @@ import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describ
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import { DescribeProducersApi } from '../protocol/messages/61-describe-producers.ts'
 import { ListTransactionsApi } from '../protocol/messages/66-list-transactions.ts'
+import { ConsumerGroupDescribeApi } from '../protocol/messages/69-consumer-group-describe.ts'
+import { ShareGroupDescribeApi } from '../protocol/messages/77-share-group-describe.ts'
+import { StreamsGroupDescribeApi } from '../protocol/messages/89-streams-group-describe.ts'
 import { DescribeShareGroupOffsetsApi } from '../protocol/messages/90-describe-share-group-offsets.ts'
 
 interface SourceApi {
@@ -36,6 +40,7 @@ export const sourceApis: ReadonlyMap<number, SourceApi> = new Map<number, Source
   [MetadataApi.key, { neededVersion: 4 }],
   [OffsetFetchApi.key, { neededVersion: 2 }],
   [FindCoordinatorApi.key, { neededVersion: 0 }],
+  [DescribeGroupsApi.key, {}],
   [ListGroupsApi.key, { neededVersion: 0 }],
   [ApiVersionsApi.key, {}],
   [OffsetForLeaderEpochApi.key, { neededVersion: 2 }],
@@ -47,5 +52,8 @@ export const sourceApis: ReadonlyMap<number, SourceApi> = new Map<number, Source
   [DescribeClusterApi.key, {}],
   [DescribeProducersApi.key, {}],
   [ListTransactionsApi.key, {}],
+  [ConsumerGroupDescribeApi.key, {}],
+  [ShareGroupDescribeApi.key, {}],
+  [StreamsGroupDescribeApi.key, {}],
   [DescribeShareGroupOffsetsApi.key, {}],
 ])

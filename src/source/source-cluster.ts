@@ -11,6 +11,7 @@ import type { DirectoryListener } from '../client/topic-directory.ts'
 import { ByteBudget } from '../core/byte-budget.ts'
 import type { Clock } from '../core/clock.ts'
 import type { EndsQuery, TopicEnds } from '../core/cluster-metadata.ts'
+import type { GroupMembership } from '../core/group-members.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
 import { SilenceWatch } from '../core/silence-watch.ts'
@@ -202,6 +203,10 @@ class KafkaSourceCluster implements SourceCluster {
 
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets> {
     return this.#bounded.run(stop => this.#groups.offsets(groupIds, stop), signal)
+  }
+
+  groupMembers(groupId: string, signal?: AbortSignal): Promise<GroupMembership> {
+    return this.#bounded.run(stop => this.#groups.members(groupId, stop), signal)
   }
 
   stableGroupOffsets(

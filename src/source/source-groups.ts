@@ -1,6 +1,7 @@
 /** Lists the groups of a source cluster and reads their offsets from their coordinators. */
 
 import { checked } from '../client/broker-error.ts'
+import { groupMembers } from '../client/group-members.ts'
 import {
   type Coordinators,
   canFetchStable,
@@ -17,6 +18,7 @@ import { type BrokerCall, mergingNames, type NamesCall, perBroker } from '../cli
 import { sourceErrorOf } from '../client/source-error-of.ts'
 import { abortable } from '../core/abort.ts'
 import type { Clock } from '../core/clock.ts'
+import type { GroupMembership } from '../core/group-members.ts'
 import type {
   GroupOffset,
   GroupPartitions,
@@ -39,6 +41,7 @@ export class SourceGroups {
   readonly #committed: ReadOffsets
   readonly #stable: BrokerCall<GroupPartitions, PartitionOffset[]>
   readonly #shareStarts: ReadOffsets
+  readonly #members: BrokerCall<string, GroupMembership>
 
   constructor({ pool, connections }: KafkaClient, clock: Clock) {
     this.#pool = pool
@@ -50,6 +53,7 @@ export class SourceGroups {
     this.#findCoordinators = mergingNames(find)
     this.#committed = perBroker(connections, offsetFetch)
     this.#stable = perBroker(connections, stableOffsetFetch)
+    this.#members = perBroker(connections, groupMembers)
     this.#shareStarts = perBroker(connections, describeShareGroupOffsets)
   }
 
@@ -59,6 +63,16 @@ export class SourceGroups {
 
   offsets(groupIds: readonly string[], signal: AbortSignal): Promise<SourceGroupOffsets> {
     return this.#read(this.#committed, groupIds, signal)
+  }
+
+  async members(groupId: string, signal: AbortSignal): Promise<GroupMembership> {
+    try {
+      const coordinators = await this.#findCoordinators([groupId], signal)
+      const { nodeId } = checked(`FindCoordinator for group ${groupId}`, coordinators.get(groupId))
+      return await this.#members(nodeId, groupId, signal)
+    } catch (error) {
+      throw sourceErrorOf(error)
+    }
   }
 
   /** Undefined if the source has no `require_stable`. */

@@ -140,8 +140,9 @@ test('groups that are asked about together share requests, and members of both p
   members.consumer.add('b')
   const [a, b, c] = await Promise.all(['a', 'b', 'c'].map(group => groups.read(group)))
   const offsets = [{ topic: 'orders', partition: 0, offset: 7, metadata: 'm' }]
-  deepStrictEqual(a, { kind: 'offsets', offsets, hasMembers: true })
-  deepStrictEqual(b, { kind: 'offsets', offsets, hasMembers: true })
+  const member = (memberId: string) => ({ memberId, clientId: '', clientHost: '', instanceId: null })
+  deepStrictEqual(a, { kind: 'offsets', offsets, hasMembers: true, members: [member('a')] })
+  deepStrictEqual(b, { kind: 'offsets', offsets, hasMembers: true, members: [member('b')] })
   deepStrictEqual(c, { kind: 'offsets', offsets, hasMembers: false })
   strictEqual(brokers.requested.filter(requested => requested.endsWith('OffsetFetchRequest')).length, 2)
   await groups.read('a')

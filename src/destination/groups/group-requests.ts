@@ -112,12 +112,13 @@ function unreadable(errorCode: number, of: { groupId: string; topic?: string }):
   return { kind: 'retriable', message: refusalText(errorCode, of) }
 }
 
-const groupOf = (offsets: readonly PartitionOffset[], { hasMembers }: GroupMembership): DestinationGroup => ({
+const groupOf = (offsets: readonly PartitionOffset[], { hasMembers, members }: GroupMembership): DestinationGroup => ({
   kind: 'offsets',
   offsets: offsets
     .filter(hasOffset)
     .map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata })),
   hasMembers,
+  ...(members.length > 0 && { members }),
 })
 
 async function alterShareOffsets(

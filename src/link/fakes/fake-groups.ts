@@ -1,6 +1,7 @@
 /**
  * Groups of clusters in memory: what they have, and whether they have members; FakeCluster and FakeSource keep them.
  */
+import type { GroupMember } from '../../core/group-members.ts'
 import {
   type DestinationGroup,
   type DestinationGroups,
@@ -45,6 +46,7 @@ interface GroupsOfSource {
   readonly pendingCommits: ReadonlyMap<string, readonly string[]> | undefined
   readonly offlineGroups: ReadonlySet<string>
   readonly isGroupListUnverified: boolean
+  readonly groupMembers: ReadonlyMap<string, readonly GroupMember[]>
   readonly groupStates: ReadonlyMap<string, string>
 }
 
@@ -70,6 +72,11 @@ export function sourceGroups(source: GroupsOfSource, request: () => void): Sourc
     groupOffsets: async groupIds => {
       request()
       return read(source.groups, groupIds, groupId => `of ${groupId}`)
+    },
+    groupMembers: async groupId => {
+      request()
+      const members = source.groupMembers.get(groupId) ?? []
+      return { hasMembers: members.length > 0, members }
     },
     stableGroupOffsets: async groups => {
       request()

@@ -2,6 +2,7 @@
 
 import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
+import type { GroupMember } from '../../core/group-members.ts'
 import { SilenceWatch } from '../../core/silence-watch.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
@@ -71,6 +72,7 @@ export class FakeSource implements SourceClusterFactory {
   readonly offlineGroups = new Set<string>()
   /** The link lacks the permissions to find out from the list that a coordinator is offline. */
   isGroupListUnverified = false
+  readonly groupMembers = new Map<string, readonly GroupMember[]>()
   /** The states that ListGroups reports. */
   readonly groupStates = new Map<string, string>()
   /** Set: every question fails with it. */

@@ -1,4 +1,5 @@
 /** The ports for the groups of the source and of this cluster. */
+import type { GroupMember, GroupMembership } from '../../core/group-members.ts'
 import type { SourceError } from '../../core/source-error.ts'
 
 /** A group of the source. */
@@ -60,6 +61,8 @@ export type DestinationGroup =
       /** None for a group that does not exist. */
       readonly offsets: readonly GroupOffset[]
       readonly hasMembers: boolean
+      /** Absent if the group has none, or they are unknown. */
+      readonly members?: readonly GroupMember[]
     }
   /** Its coordinator is loading, or cannot be reached. */
   | { readonly kind: 'retriable'; readonly message: string }
@@ -76,6 +79,8 @@ export interface SourceGroups {
   /** The groups of all coordinators that respond. */
   listGroups(signal?: AbortSignal): Promise<SourceGroupListing>
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets>
+  /** For a group of any type. Rejects if it cannot be described. */
+  groupMembers(groupId: string, signal?: AbortSignal): Promise<GroupMembership>
   /** Reads with `require_stable`. Undefined if the source is older than Kafka 2.5. */
   stableGroupOffsets(groups: readonly GroupPartitions[], signal?: AbortSignal): Promise<StableGroupOffsets | undefined>
   /** The start offsets of these share groups (KIP-932). Undefined if the source is older than Kafka 4.1. */

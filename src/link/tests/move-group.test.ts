@@ -30,6 +30,20 @@ test('a group moves with its last commit once it has no members, and later commi
   equal((await move('billing')).wasExcluded, true)
 })
 
+test('a move names the members that it waits for, also at a source that lists no states', async t => {
+  const { fixture, move } = await started(t)
+  const member = { memberId: 'm', clientId: 'app', clientHost: '/10.0.0.1', instanceId: 'pod-0' }
+  fixture.source.groupMembers.set('billing', [member])
+  for (const state of ['Stable', '']) {
+    fixture.source.groupStates.set('billing', state)
+    await rejects(move('billing'), {
+      code: 'GROUP_NOT_READY',
+      message:
+        /\(client "app" at 10.0.0.1 with group.instance.id "pod-0"\).*session times out.*--timeout.*removeMembers/,
+    })
+  }
+})
+
 test('concurrent moves keep each exclusion', async t => {
   const { fixture, move } = await started(t)
   await Promise.allSettled([move('billing'), move('audit')])

@@ -206,6 +206,10 @@ class SimulatedSourceCluster implements SourceCluster {
     return { offsets, failures: new Map<string, SourceError>() }
   }
 
+  async groupMembers() {
+    return { hasMembers: false, members: [] }
+  }
+
   /** The model's commits belong to no transaction. */
   async stableGroupOffsets(groups: readonly { groupId: string }[], signal?: AbortSignal) {
     const groupIds = groups.map(({ groupId }) => groupId)

@@ -2,12 +2,13 @@
 
 import type { Clock } from '../../../core/clock.ts'
 import { editedFilters } from '../../../core/filter-edits.ts'
+import { leavingText, membersText } from '../../../core/group-members.ts'
 import { listed } from '../../../core/listed.ts'
 import type { MovedGroup } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
-import type { GroupOffset, SourceCluster } from '../../ports/index.ts'
+import type { GroupOffset, SourceCluster, SourceGroup } from '../../ports/index.ts'
 import { isShareGroup } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { readStableOffsets } from '../../tasks/groups/stable-offsets.ts'
@@ -76,7 +77,22 @@ export async function moveGroup(context: Context, link: string, group: string): 
   return { destinationGroup, wasExcluded: false, offsets: mirrored.length, otherTopics }
 }
 
-/** Rejects while the group can still commit. Before Kafka 2.6, the source does not report that. */
+/** Before Kafka 2.6, ListGroups reports no state, and only the description shows the members. */
+async function requireNoMembers(
+  source: SourceCluster,
+  { groupId, state }: SourceGroup,
+  signal: AbortSignal,
+): Promise<void> {
+  if (state === 'Empty' || state === 'Dead') return
+  const { hasMembers, members } = await source
+    .groupMembers(groupId, signal)
+    .catch(error => (state ? { hasMembers: true, members: [] } : Promise.reject(error)))
+  if (!state && !hasMembers) return
+  const remedy = leavingText(members, 'Give the command a --timeout that is longer than the session')
+  throw new Error(`it has members at the source${membersText(members)}. ${remedy}`)
+}
+
+/** Rejects while the group can still commit. */
 async function lastOffsets(
   { source, clock }: { readonly source: SourceCluster; readonly clock: Clock },
   group: string,
@@ -86,9 +102,8 @@ async function lastOffsets(
   const { groups, problem } = await source.whileResponding(() => source.listGroups(signal))
   const found = groups.find(({ groupId }) => groupId === group)
   if (!found && problem) throw problem
-  if (found?.state && found.state !== 'Empty' && found.state !== 'Dead')
-    throw new Error('it has members at the source. Stop them')
   if (!found) return []
+  await requireNoMembers(source, found, signal)
   const stable = isShareGroup(found)
     ? undefined
     : await readStableOffsets({ source, clock, signal }, [group], { topics })

@@ -1,6 +1,7 @@
 /** Brings one group at this cluster to the source's commits, and records the outcome for each partition. */
 
 import { abortable } from '../../../core/abort.ts'
+import { type GroupMember, membersText } from '../../../core/group-members.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
@@ -105,7 +106,7 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
   const result: GroupCommit = writes.length === 0 ? { kind: 'committed' } : await kind.write(admin(), group, writes)
 
   for (const offset of [...plan.owned, ...plan.equal]) report(offset, held(offset))
-  for (const offset of plan.writes) report(offset, outcomeOf(offset, result))
+  for (const offset of plan.writes) report(offset, outcomeOf(offset, result, found.members))
   for (const offset of plan.peers) report(offset, syncedByPeer)
   for (const offset of plan.conflicts)
     report(offset, {
@@ -123,10 +124,13 @@ function held(wanted: WantedOffset): Outcome {
   return { state: 'CLAMPED', reason: `the group committed offset ${commit.offset}, but the log ${bound} at ${offset}` }
 }
 
-function outcomeOf(offset: WantedOffset, result: GroupCommit): Outcome {
+function outcomeOf(offset: WantedOffset, result: GroupCommit, members?: readonly GroupMember[]): Outcome {
   switch (result.kind) {
     case 'in-use':
-      return { state: 'IN_USE', reason: 'CONSUMER_GROUP_IN_USE_ERROR: the group has active members on this cluster' }
+      return {
+        state: 'IN_USE',
+        reason: `CONSUMER_GROUP_IN_USE_ERROR: the group has active members on this cluster${membersText(members)}`,
+      }
     case 'other-type':
       return { state: 'OTHER_TYPE', reason: result.message }
     case 'failed':
