@@ -21,7 +21,7 @@ export interface NewTopic {
 
 export interface ConfigAlteration {
   readonly name: string
-  /** A null value deletes the topic's override. */
+  /** A null value deletes the override. */
   readonly changes: Iterable<readonly [string, string | null]>
 }
 
@@ -53,6 +53,9 @@ export async function createTopics(
   return (await connection.send(CreateTopicsApi, { topics, timeoutMs, validateOnly }, { signal })).response.topics
 }
 
+export const configOperations = (changes: ConfigAlteration['changes']) =>
+  [...changes].map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET }))
+
 export async function alterTopicConfigs(
   connection: Connection,
   alterations: readonly ConfigAlteration[],
@@ -61,7 +64,7 @@ export async function alterTopicConfigs(
   const resources = alterations.map(({ name: resourceName, changes }) => ({
     resourceType: TOPIC_RESOURCE,
     resourceName,
-    configs: [...changes].map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET })),
+    configs: configOperations(changes),
   }))
   const { response } = await connection.send(IncrementalAlterConfigsApi, { resources, validateOnly }, { signal })
   return response.responses

@@ -37,6 +37,8 @@ export const warningCodes = {
   GROUPS_NOT_SYNCED: 'The offsets of some groups could not be synced.',
   GROUP_COMMITS_PENDING:
     'A transaction at the source holds the last commit of a group, or the source cannot report that.',
+  GROUP_CONFIGS_DIFFER: 'A group has other configs at the destination than at the source.',
+  GROUP_CONFIGS_UNKNOWN: 'The configs of a group could not be read at one of the clusters.',
   GROUPS_ACTIVE: 'Some groups are still active at the source.',
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
   GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',

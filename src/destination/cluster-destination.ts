@@ -5,6 +5,7 @@
 
 import { ByteBudget } from '../core/byte-budget.ts'
 import { messageOf, OperationalError } from '../core/errors.ts'
+import type { GroupConfigResult, GroupConfigResults } from '../core/group-config-result.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type {
   AclBinding,
@@ -41,10 +42,12 @@ import {
   type AlterTopicConfigs,
   type Command,
   configAlterations,
+  configRequests,
   requireSuccess,
   topicCreations,
   topicGrowths,
 } from './controller-batches.ts'
+import { configRefusal } from './group-commit.ts'
 import { LocalMirrorLog, type LogReclaim } from './mirror-log.ts'
 import type { KafkaLog, LockstepLog } from './producer-logs.ts'
 
@@ -83,6 +86,7 @@ export abstract class ClusterDestination implements ImageSubscriber {
   readonly #createTopic: Command<NewTopic, CreatedTopic>
   readonly #growTopic: Command<PartitionGrowth>
   readonly #alterConfigs: AlterTopicConfigs
+  readonly #alterGroupConfigs: ReturnType<typeof configRequests>
   readonly #options: ClusterDestinationOptions
   #cache: ConfigCache | undefined
   /** Valid for one image only, because a joined node's file follows the Kafka brokers. */
@@ -110,6 +114,7 @@ export abstract class ClusterDestination implements ImageSubscriber {
     this.#createTopic = topicCreations(options.controller, { validateOnly: false })
     this.#growTopic = topicGrowths(options.controller)
     this.#alterConfigs = configAlterations(options.controller)
+    this.#alterGroupConfigs = configRequests(options.controller, { validateOnly: false }, ConfigResourceType.GROUP)
   }
 
   get clusterId(): string {
@@ -161,6 +166,27 @@ export abstract class ClusterDestination implements ImageSubscriber {
     const topic = controller.image.topics.get(topicId)
     if (!topic) throw new Error(`topic ${topicId} does not exist on this cluster`)
     await this.#alterConfigs(topic.name, changes)
+  }
+
+  async groupConfigs(groupIds: readonly string[]): Promise<GroupConfigResults> {
+    const { image } = this.#options.controller
+    return new Map(
+      groupIds.map((name): [string, GroupConfigResult] => {
+        const overrides = configOverrides(image, { type: ConfigResourceType.GROUP, name })
+        return [
+          name,
+          { kind: 'configs', overrides, ignored: [...overrides.keys()].filter(key => this.ignoresGroupConfig(key)) },
+        ]
+      }),
+    )
+  }
+
+  protected ignoresGroupConfig(_key: string): boolean {
+    return false
+  }
+
+  async alterGroupConfigs(groupId: string, changes: ReadonlyMap<string, string | null>): Promise<string | undefined> {
+    return configRefusal(groupId, await this.#alterGroupConfigs(groupId, changes))
   }
 
   async createTopic(request: TopicRequest, options: { validateOnly: boolean }): Promise<CreateTopicResult> {

@@ -69,6 +69,7 @@ export const topicGrowths = (controller: Pick<Controller, 'createPartitions'>): 
 export function configRequests(
   controller: Pick<Controller, 'incrementalAlterConfigs'>,
   options: { readonly validateOnly: boolean },
+  type: ConfigAlteration['resource']['type'] = ConfigResourceType.TOPIC,
 ): (...request: Parameters<AlterTopicConfigs>) => Promise<ApiError> {
   const alter = batched<ConfigAlteration, ApiError & Pick<ConfigAlteration, 'resource'>>(
     alterations => controller.incrementalAlterConfigs(alterations, options),
@@ -76,7 +77,7 @@ export function configRequests(
   )
   return (name, values) =>
     alter({
-      resource: { type: ConfigResourceType.TOPIC, name },
+      resource: { type, name },
       changes: [...values].map(([key, value]) => ({ key, operation: value === null ? 'delete' : 'set', value })),
     })
 }

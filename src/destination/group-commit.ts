@@ -1,7 +1,8 @@
-/** Interprets the response to an offset commit by a non-member. Both modes use it. */
+/** Interprets the responses to an offset commit by a non-member and to a change of group configs, in every mode. */
 import type { GroupCommit, GroupOffset } from '../link/ports/index.ts'
+import type { ApiError } from '../metadata/api-error.ts'
 import { isRefusal, missingPermission } from '../metadata/missing-permission.ts'
-import { ErrorCode, errorName } from '../protocol/errors.ts'
+import { ErrorCode, errorName, errorOf } from '../protocol/errors.ts'
 
 /**
  * `commit` sends the offsets and resolves to the error code of each. An offset whose metadata exceeds this cluster's
@@ -42,6 +43,15 @@ export function refusalText(
   return errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED && topic !== undefined
     ? missingPermission({ operation: 'READ', resource: 'TOPIC', name: topic })
     : missingPermission({ operation: 'READ', resource: 'GROUP', name: groupId })
+}
+
+/** Why the cluster has refused a change of group configs, if it has. Throws if a later attempt may succeed. */
+export function configRefusal(groupId: string, { errorCode, errorMessage }: ApiError): string | undefined {
+  if (errorCode === ErrorCode.NONE) return undefined
+  if (isRefusal(errorCode)) return missingPermission({ operation: 'ALTER_CONFIGS', resource: 'GROUP', name: groupId })
+  const message = errorMessage || errorName(errorCode)
+  if (errorOf(errorCode)?.retriable) throw new Error(message)
+  return message
 }
 
 const METADATA_TOO_LONG = ErrorCode.OFFSET_METADATA_TOO_LARGE

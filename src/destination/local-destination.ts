@@ -68,6 +68,11 @@ export class LocalDestination extends ClusterDestination implements DestinationA
     }
   }
 
+  /** The node's coordinator runs no Streams groups. */
+  protected override ignoresGroupConfig(key: string): boolean {
+    return key.startsWith('streams.')
+  }
+
   get shareGroups(): Destination['shareGroups'] {
     return linkedShareGroups(this.#options.groups())
   }

@@ -1,5 +1,6 @@
 /** Implements the link engine's source ports for a Kafka cluster. */
 
+import { describeGroupConfigs } from '../client/group-config-requests.ts'
 import { KafkaClient } from '../client/kafka-client.ts'
 import type { EpochQuery, LeaderBatches, OffsetQuery } from '../client/leader-requests.ts'
 import type { ApiTimeout } from '../client/pool/api-timeout.ts'
@@ -11,6 +12,7 @@ import type { DirectoryListener } from '../client/topic-directory.ts'
 import { ByteBudget } from '../core/byte-budget.ts'
 import type { Clock } from '../core/clock.ts'
 import type { EndsQuery, TopicEnds } from '../core/cluster-metadata.ts'
+import type { GroupConfigResults } from '../core/group-config-result.ts'
 import type { GroupMembership } from '../core/group-members.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
@@ -203,6 +205,10 @@ class KafkaSourceCluster implements SourceCluster {
 
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets> {
     return this.#bounded.run(stop => this.#groups.offsets(groupIds, stop), signal)
+  }
+
+  groupConfigs(groupIds: readonly string[], signal?: AbortSignal): Promise<GroupConfigResults> {
+    return this.#bounded.run(stop => this.#pool.sendToAny(to => describeGroupConfigs(to, groupIds, stop), stop), signal)
   }
 
   groupMembers(groupId: string, signal?: AbortSignal): Promise<GroupMembership> {

@@ -97,6 +97,7 @@ const LINK_FOLDERS = [
   ['state/records', 'state'],
   ['mirror/partition', 'mirror/gaps', 'mirror'],
   ['remote/status', 'remote/topics', 'remote/checks'],
+  ['comparison'],
   [
     'tasks',
     'tasks/acls',
@@ -110,6 +111,7 @@ const LINK_FOLDERS = [
   ['runtime'],
   ['views'],
   [
+    'operations/comparison',
     'operations/stop',
     'operations/restore',
     'operations/mirrors',

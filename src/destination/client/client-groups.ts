@@ -1,8 +1,13 @@
 /** The groups and share groups of the destination in client mode. */
+import { alterGroupConfigs, describeGroupConfigs } from '../../client/group-config-requests.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { ConfigAlteration } from '../../client/topic-requests.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Random } from '../../core/random.ts'
-import type { DestinationAdapter, DestinationGroups } from '../../link/ports/index.ts'
+import { type DestinationAdapter, type DestinationGroups, NotLinkCoordinator } from '../../link/ports/index.ts'
+import type { ApiError } from '../../metadata/api-error.ts'
+import { batched } from '../controller-batches.ts'
+import { configRefusal } from '../group-commit.ts'
 import { listGroupIds } from '../groups/group-listing.ts'
 import { GroupRequests } from '../groups/group-requests.ts'
 import { brokersOffsetRetention } from '../groups/offset-retention.ts'
@@ -17,7 +22,10 @@ export interface ClientGroupsOptions {
   readonly random: Random
 }
 
-type ClientGroups = Pick<DestinationAdapter, 'groups' | 'commitGroupOffsets' | 'setShareGroupOffsets'> & {
+type ClientGroups = Pick<
+  DestinationAdapter,
+  'groups' | 'commitGroupOffsets' | 'setShareGroupOffsets' | 'groupConfigs' | 'alterGroupConfigs'
+> & {
   readonly shareGroups: DestinationGroups
 }
 
@@ -26,7 +34,18 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
   const brokers = { ...client.connections, open: (brokerId: number) => client.pool.connectTo(brokerId) }
   const requests = new GroupRequests({ ...options, track: commits.track, cluster, brokers })
   const retentionMs = brokersOffsetRetention({ cluster, brokers, clock: options.clock })
+  const alterConfigs = batched<ConfigAlteration, ApiError & { readonly name: string }>(
+    alterations =>
+      client.pool.sendToAny(async connection => {
+        if (!options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
+        const results = await commits.track(() => alterGroupConfigs(connection, alterations))
+        return results.map(result => ({ ...result, name: result.resourceName }))
+      }),
+    { keyOf: ({ name }) => name, sizeOf: ({ changes }) => [...changes].length },
+  )
   return {
+    groupConfigs: groupIds => client.pool.sendToAny(connection => describeGroupConfigs(connection, groupIds)),
+    alterGroupConfigs: async (name, changes) => configRefusal(name, await alterConfigs({ name, changes })),
     groups: {
       groupIds: () => listGroupIds({ cluster, kind: 'committing' }, brokers),
       offsets: groupId => requests.read(groupId),

@@ -54,6 +54,8 @@ export interface MovedGroup {
   readonly offsets: number
   /** The source topics without a mirror in which the group has offsets. */
   readonly otherTopics: readonly string[]
+  /** Why the group's configs may differ from the source's. */
+  readonly configWarning?: string
 }
 
 export interface LinkConfigChange {

@@ -18,6 +18,7 @@ const ROUND_TRIPS: Partial<Record<keyof SourceCluster | keyof SourceAdmin, numbe
   readBatches: 2,
   endOfEpoch: 2,
   listGroups: 2,
+  groupConfigs: 1,
   groupOffsets: 2,
   stableGroupOffsets: 2,
   shareGroupOffsets: 2,

@@ -26,7 +26,7 @@ import {
 } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import { FakeFence } from './fake-fence.ts'
-import { type FakeGroups, readableGroups, writeOffsets } from './fake-groups.ts'
+import { FakeGroupConfigs, type FakeGroups, readableGroups, writeOffsets } from './fake-groups.ts'
 import { FakeMirrorLog, FakePartition, ledByKafka } from './fake-mirror-log.ts'
 
 interface FakeTopic extends DestinationTopic {
@@ -59,6 +59,7 @@ export class FakeCluster {
   /** Groups of this cluster: offsets by topic/partition, and whether members hold the group. */
   readonly groups: FakeGroups = new Map()
   readonly shareGroups: FakeGroups = new Map()
+  readonly groupConfigs = new FakeGroupConfigs()
   /** Appends to the state and status logs fail, and take effect with the next one that succeeds. */
   areAppendsInDoubt = false
   readonly stateRecords: StateRecord[] = []
@@ -235,6 +236,9 @@ export class FakeCluster {
       hasLogin: user => user === 'known',
       groups: { ...readableGroups(this.groups), retentionMs: 10 * 60_000 },
       shareGroups: readableGroups(this.shareGroups),
+      groupConfigs: async groupIds => this.groupConfigs.read(groupIds),
+      alterGroupConfigs: (groupId, changes) =>
+        process.effect('alter group configs', () => this.groupConfigs.alter(groupId, changes)),
       setShareGroupOffsets: (groupId, offsets) =>
         process.effect('set share group offsets', () => writeOffsets(this.shareGroups, groupId, offsets)),
       commitGroupOffsets: (groupId, offsets) =>

@@ -1,6 +1,7 @@
 /**
  * Groups of clusters in memory: what they have, and whether they have members; FakeCluster and FakeSource keep them.
  */
+import type { GroupConfigResult, GroupConfigResults } from '../../core/group-config-result.ts'
 import type { GroupMember } from '../../core/group-members.ts'
 import {
   type DestinationGroup,
@@ -34,6 +35,32 @@ export const readableGroups = (groups: FakeGroups): DestinationGroups => ({
   offsets: async groupId => readOffsets(groups, groupId),
 })
 
+export class FakeGroupConfigs {
+  /** By group. */
+  readonly overrides = new Map<string, Record<string, string>>()
+  /** The result for every group, if it is set. */
+  result: GroupConfigResult | undefined
+  readonly refusedKeys = new Set<string>()
+  /** The number of groups that have been read. */
+  reads = 0
+
+  read(groupIds: readonly string[]): GroupConfigResults {
+    this.reads += groupIds.length
+    const overridesOf = (groupId: string) => new Map(Object.entries(this.overrides.get(groupId) ?? {}))
+    return new Map(groupIds.map(id => [id, this.result ?? { kind: 'configs', overrides: overridesOf(id) }]))
+  }
+
+  alter(groupId: string, changes: ReadonlyMap<string, string | null>): string | undefined {
+    if (changes.keys().some(key => this.refusedKeys.has(key))) return 'the value is out of range'
+    const values = new Map(Object.entries(this.overrides.get(groupId) ?? {}))
+    for (const [key, value] of changes)
+      if (value === null) values.delete(key)
+      else values.set(key, value)
+    this.overrides.set(groupId, Object.fromEntries(values))
+    return undefined
+  }
+}
+
 /** Offsets by group and topic/partition, with the epochs that were committed with them if there are any. */
 export type PlacedOffsets = Map<
   string,
@@ -47,6 +74,7 @@ interface GroupsOfSource {
   readonly offlineGroups: ReadonlySet<string>
   readonly isGroupListUnverified: boolean
   readonly groupMembers: ReadonlyMap<string, readonly GroupMember[]>
+  readonly groupConfigs: FakeGroupConfigs
   readonly groupStates: ReadonlyMap<string, string>
 }
 
@@ -72,6 +100,10 @@ export function sourceGroups(source: GroupsOfSource, request: () => void): Sourc
     groupOffsets: async groupIds => {
       request()
       return read(source.groups, groupIds, groupId => `of ${groupId}`)
+    },
+    groupConfigs: async groupIds => {
+      request()
+      return source.groupConfigs.read(groupIds)
     },
     groupMembers: async groupId => {
       request()

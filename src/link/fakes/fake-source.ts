@@ -24,7 +24,7 @@ import {
   type SourceTopicConfig,
   type TransientFetchError,
 } from '../ports/index.ts'
-import { type PlacedOffsets, sourceGroups } from './fake-groups.ts'
+import { FakeGroupConfigs, type PlacedOffsets, sourceGroups } from './fake-groups.ts'
 import { FakeSourceAdmin } from './fake-source-admin.ts'
 import { FakeSourcePartition } from './fake-source-partition.ts'
 import { fakeSurvey } from './fake-survey.ts'
@@ -72,6 +72,7 @@ export class FakeSource implements SourceClusterFactory {
   readonly offlineGroups = new Set<string>()
   /** The link lacks the permissions to find out from the list that a coordinator is offline. */
   isGroupListUnverified = false
+  readonly groupConfigs = new FakeGroupConfigs()
   readonly groupMembers = new Map<string, readonly GroupMember[]>()
   /** The states that ListGroups reports. */
   readonly groupStates = new Map<string, string>()

@@ -4,6 +4,7 @@
  * `DestinationAdmin`.
  */
 
+import type { GroupConfigResults } from '../../core/group-config-result.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'
@@ -89,6 +90,8 @@ export interface Destination {
   readonly groups: DestinationGroups & { readonly retentionMs: number }
   /** Undefined if the cluster has no share groups (KIP-932). Their offsets are start offsets, without metadata. */
   readonly shareGroups: DestinationGroups | undefined
+  /** A group has configs whether or not it exists. */
+  groupConfigs(groupIds: readonly string[]): Promise<GroupConfigResults>
   acls(): ClusterAcls
   /** Makes `acls` current. Absent if it follows the cluster's metadata log. */
   refreshAcls?(): Promise<void>
@@ -124,6 +127,8 @@ export interface DestinationAdmin {
   commitGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit>
   /** The same for a share group, which is created if it does not exist. */
   setShareGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit>
+  /** Sets overrides, or with null removes them. Resolves to the reason if the cluster refuses that, and changes nothing. */
+  alterGroupConfigs(groupId: string, changes: ReadonlyMap<string, string | null>): Promise<string | undefined>
   /** Resolves to the ACLs that were refused. An ACL that already exists is no refusal. */
   createAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]>
   /** Resolves to the ACLs that could not be deleted. An ACL that does not exist is no refusal. */

@@ -1,4 +1,5 @@
 /** The ports for the groups of the source and of this cluster. */
+import type { GroupConfigResults } from '../../core/group-config-result.ts'
 import type { GroupMember, GroupMembership } from '../../core/group-members.ts'
 import type { SourceError } from '../../core/source-error.ts'
 
@@ -79,6 +80,7 @@ export interface SourceGroups {
   /** The groups of all coordinators that respond. */
   listGroups(signal?: AbortSignal): Promise<SourceGroupListing>
   groupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets>
+  groupConfigs(groupIds: readonly string[], signal?: AbortSignal): Promise<GroupConfigResults>
   /** For a group of any type. Rejects if it cannot be described. */
   groupMembers(groupId: string, signal?: AbortSignal): Promise<GroupMembership>
   /** Reads with `require_stable`. Undefined if the source is older than Kafka 2.5. */

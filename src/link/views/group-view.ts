@@ -4,7 +4,7 @@ import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
-import type { GroupOffsetStatus } from '../tasks/groups/group-sync-states.ts'
+import type { GroupOffsetStatus, GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { hasFailed } from '../tasks/groups/synced-topics.ts'
 
 /** A row is stale after two sync periods plus this time for the rounds themselves. */
@@ -20,7 +20,7 @@ export function groupOffsetViews(
   if (!runtime) return []
   const nowMs = context.clock.nowMs()
   const views = runtime.groupStates.all().flatMap((row): GroupOffsetView[] => {
-    const view = recordedView(row, nowMs)
+    const view = recordedView(row, nowMs, runtime.groupStates)
     const isLocal = row.topicType === 'LOCAL_MIRROR'
     const mirror = isLocal ? context.desired.mirror(linkId, row.topic) : undefined
     if (isLocal && !mirror) return []
@@ -32,8 +32,12 @@ export function groupOffsetViews(
   return views.sort((a, b) => compare(a.group, b.group) || compare(a.topic, b.topic) || a.partition - b.partition)
 }
 
-/** The row as the last round left it. */
-export function recordedView(status: GroupOffsetStatus, nowMs: number): GroupOffsetView {
+/** The row as the last round left it, with the problem of the group's configs. */
+export function recordedView(
+  status: GroupOffsetStatus,
+  nowMs: number,
+  { configs }: Pick<GroupSyncStates, 'configs'>,
+): GroupOffsetView {
   const {
     commit,
     readProblem: _,
@@ -45,7 +49,9 @@ export function recordedView(status: GroupOffsetStatus, nowMs: number): GroupOff
     ...row
   } = status
   const ageMs = confirmedTimeMs === undefined ? null : Math.max(0, nowMs - confirmedTimeMs)
-  return { ...row, sourceOffset: commit.offset, syncedOffset, syncedTimeMs, ageMs, reason }
+  const view = { ...row, sourceOffset: commit.offset, syncedOffset, syncedTimeMs, ageMs, reason }
+  const problem = row.state === 'SYNCED' && row.topicType === 'LOCAL_MIRROR' ? configs.problemOf(row.group) : undefined
+  return problem ? { ...view, state: problem.changesDelivery ? 'INCOMPLETE' : 'SYNCED', reason: problem.reason } : view
 }
 
 function mirrorProblem(mirror: MirrorRecord, partition: number): string | undefined {

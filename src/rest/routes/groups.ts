@@ -74,6 +74,7 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
         was_excluded: moved.wasExcluded,
         synced_offsets: moved.offsets,
         other_topics: [...moved.otherTopics],
+        ...(moved.configWarning !== undefined && { config_warning: moved.configWarning }),
       } satisfies MoveGroupResponse
     },
   )

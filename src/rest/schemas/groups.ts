@@ -40,5 +40,7 @@ export const MoveGroupResponse = Type.Object({
   synced_offsets: Type.Integer(),
   /** The source topics without a mirror in which the group has offsets. */
   other_topics: Type.Array(Type.String()),
+  /** Why the group's configs may differ from the source's. */
+  config_warning: Type.Optional(Type.String()),
 })
 export type MoveGroupResponse = Static<typeof MoveGroupResponse>

@@ -22,7 +22,7 @@ import { allow, CLUSTER } from '../security/secured-cluster.ts'
 export const NODE_PERMISSIONS = [
   ...allow('lockstep', CLUSTER, 'ALTER'),
   ...allow('lockstep', ['TOPIC', '*'], 'CREATE', 'READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'),
-  ...allow('lockstep', ['GROUP', '*'], 'READ'),
+  ...allow('lockstep', ['GROUP', '*'], 'READ', 'ALTER_CONFIGS'),
   ...allow('lockstep', ['TRANSACTIONAL_ID', '__lockstep', 'PREFIXED'], 'WRITE'),
 ]
 

@@ -206,6 +206,10 @@ class SimulatedSourceCluster implements SourceCluster {
     return { offsets, failures: new Map<string, SourceError>() }
   }
 
+  async groupConfigs(groupIds: readonly string[]) {
+    return new Map(groupIds.map(groupId => [groupId, { kind: 'unsupported' } as const]))
+  }
+
   async groupMembers() {
     return { hasMembers: false, members: [] }
   }

@@ -31,7 +31,10 @@ export const moveGroup: CommandAction<Options> = async (context, [group = ''], {
           `Start its members against this cluster${name === group ? '' : `, with the group id "${name}"`}.`,
     ],
     data: { link_name: link, ...moved },
-    warnings: others.length === 0 ? [] : [`The group also reads ${listed(others)}, which this link does not mirror.`],
+    warnings: [
+      ...(others.length === 0 ? [] : [`The group also reads ${listed(others)}, which this link does not mirror.`]),
+      ...(moved.config_warning === undefined ? [] : [moved.config_warning]),
+    ],
   })
 }
 

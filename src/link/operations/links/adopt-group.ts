@@ -1,4 +1,4 @@
-/** Adopts a group: the operator allows a link to overwrite offsets that the link did not commit. */
+/** Adopts a group: the operator allows a link to overwrite offsets and configs that the link did not write. */
 import { linkError } from '../../api/errors.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
@@ -40,6 +40,7 @@ export async function adoptGroup(context: Context, linkName: string, group: stri
     await context.linkChanges.append(linkId, [
       groupOffsetsStateRecord({ linkId, group, written: [...adopted.values()] }),
     ])
+    runtime?.groupStates.configs.adopt(group)
     context.logger.info('adopted a group', { group, offsets: present.length })
     for (const name of ['ConsumerOffsetSync', 'ShareGroupOffsetSync'] as const) runtime?.task(name)?.start()
     return present.length

@@ -49,6 +49,7 @@ export async function moveGroup(context: Context, link: string, group: string): 
     context.desired.mirror(linkId, configs.must('cluster.link.prefix') + topic)
   const mirrored = atSource.filter(offset => (mirrorOf(offset)?.state ?? 'STOPPED') !== 'STOPPED')
   if (mirrored.length === 0) throw refuse('the source has no offsets of it in the running mirrors of the link')
+  runtime.groupStates.configs.expire(destinationGroup)
   await Promise.all([runtime.task('ConsumerOffsetSync')?.runNow(), runtime.task('ShareGroupOffsetSync')?.runNow()])
   const rows = groupOffsetViews(context, link).filter(row => row.sourceGroup === group)
   const byPlace = new Map(rows.map(row => [`${row.topic}-${row.partition}`, row]))
@@ -62,6 +63,8 @@ export async function moveGroup(context: Context, link: string, group: string): 
     const reason = `its offset in ${place} is ${row.state}${row.reason === null ? '' : `: ${row.reason}`}`
     throw row.state === 'CLAMPED' || row.state === 'STALE' ? wait(reason) : refuse(reason)
   }
+  const problem = runtime.groupStates.configs.problemOf(destinationGroup)
+  if (problem?.changesDelivery) throw refuse(`its configs are not synced. ${problem.reason.replace(/\.$/, '')}`)
 
   const exclusion = { include: [], exclude: [{ name: group, patternType: 'LITERAL' as const }] }
   const changes = (present: ReadonlyMap<string, string>) => [
@@ -74,7 +77,13 @@ export async function moveGroup(context: Context, link: string, group: string): 
   await alterLinkConfigs(context, { link, changes }, { validateOnly: false })
   const otherTopics = [...new Set(atSource.flatMap(offset => (mirrorOf(offset) ? [] : offset.topic)))]
   context.logger.info('moved a group', { link, group, otherTopics: listed(otherTopics) })
-  return { destinationGroup, wasExcluded: false, offsets: mirrored.length, otherTopics }
+  return {
+    destinationGroup,
+    wasExcluded: false,
+    offsets: mirrored.length,
+    otherTopics,
+    ...(problem && { configWarning: problem.reason }),
+  }
 }
 
 /** Before Kafka 2.6, ListGroups reports no state, and only the description shows the members. */

@@ -76,7 +76,7 @@ export async function syncOffsetsForFailover(
   })
   await upkeep
   const views = states.all().map((row): GroupOffsetView => {
-    const view = recordedView(row, context.clock.nowMs())
+    const view = recordedView(row, context.clock.nowMs(), states)
     const isMissed = row.state === 'SYNCED' && row.commit.sequence < sequence
     return isMissed ? { ...view, state: 'STALE', reason: 'the final sync did not cover this offset' } : view
   })
@@ -215,7 +215,7 @@ function summarize(views: readonly GroupOffsetView[], { partitions }: AlterMirro
     return { ...view, state: 'CLAMPED', reason }
   })
   return [...Map.groupBy(atStop, view => view.group)].map(([group, rows]) => {
-    const { state = 'SYNCED', reason = null } = rows.find(row => row.state !== 'SYNCED') ?? {}
+    const { state = 'SYNCED', reason = null } = rows.find(row => row.state !== 'SYNCED') ?? rows[0] ?? {}
     const ages = rows.flatMap(({ ageMs }) => ageMs ?? [])
     return { group, state, reason, ageMs: ages.length < rows.length ? null : Math.max(...ages) }
   })

@@ -10,7 +10,7 @@ type Operations = Readonly<Record<string, readonly string[]>>
 /** The permissions that a link uses, by resource type. */
 const LINK_OPERATIONS: Operations = {
   TOPIC: ['READ', 'DESCRIBE', 'DESCRIBE_CONFIGS'],
-  GROUP: ['DESCRIBE'],
+  GROUP: ['DESCRIBE', 'DESCRIBE_CONFIGS'],
   CLUSTER: ['DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER'],
   TRANSACTIONAL_ID: ['DESCRIBE'],
 }

@@ -70,6 +70,9 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   else states.missing.delete(kind)
 
   const { errors } = found
+  const configs = syncConfigs(parts, found.groups, topics)
+  // A failover has little time, and its offsets matter more. Otherwise a group has its configs before its offsets.
+  if (parts.stable?.timeoutMs === undefined) for (const error of await configs) errors.push(error)
   const writeProblems = new Map<string, string>()
   await inWaves(found.groups, group =>
     writeGroup(parts, group, topics).catch(error => {
@@ -84,7 +87,29 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
     else if (topics.isSynced(row.topic, row.partition)) deleted.push(row)
   }
   await inWaves([...Map.groupBy(deleted, row => row.group)], ([group, rows]) => release(parts, group, rows))
+  await configs
   return [...errors, ...unstableErrors(parts, topics, found.unstable)]
+}
+
+/** Never rejects. Configs move only in the direction of the records, so that two links do not copy them back and forth. */
+async function syncConfigs(
+  parts: GroupOffsetsParts,
+  groups: readonly GroupToSync[],
+  topics: SyncedTopics,
+): Promise<TaskError[]> {
+  const { states, stable, filtersNow } = parts
+  if (topics.topicType !== 'LOCAL_MIRROR') return []
+  const byName = new Map(groups.map(group => [group.sourceGroup, group]))
+  const isSynced = (sourceGroup: string): boolean =>
+    isSelectedFor(filtersNow(), sourceGroup, 'LOCAL_MIRROR') &&
+    byName.get(sourceGroup)?.wanted.some(({ topic, partition }) => topics.isSynced(topic, partition)) === true
+  const round = {
+    sourceGroups: [...byName.keys()],
+    isFinal: stable !== undefined,
+    timeoutMs: stable?.timeoutMs,
+    isSynced,
+  }
+  return await states.configs.sync(parts, round).catch(error => [taskErrorOf(error)])
 }
 
 /** The source no longer has these offsets. The link leaves its copies in place, but lets them expire. */

@@ -7,6 +7,7 @@ import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { RecoveryPoints } from '../recovery/recovery-points.ts'
 import { FirstCommits } from './first-commits.ts'
 import { GroupActivity } from './group-activity.ts'
+import { GroupConfigsSync } from './group-configs-sync.ts'
 import type { GroupKind } from './group-kinds.ts'
 import { placeText, type Rewind, type SourceCommit } from './plan-group.ts'
 
@@ -41,6 +42,7 @@ export class GroupSyncStates {
   /** Serializes the read, the state record and the commit of each group. */
   readonly turns = new KeyedQueues()
   readonly activity = new GroupActivity()
+  readonly configs = new GroupConfigsSync()
   readonly points: RecoveryPoints
   readonly #firstCommits = new Map<GroupKind, FirstCommits>()
   /** Kinds of groups that one of the two clusters does not have, and why. */
@@ -64,6 +66,7 @@ export class GroupSyncStates {
   clear(): void {
     this.#groups.clear()
     this.#firstCommits.clear()
+    this.configs.clear()
   }
 
   /** Numbers a read of the source. Rounds can overlap, and the result of an earlier read must never win. */
