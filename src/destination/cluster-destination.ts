@@ -129,6 +129,16 @@ export abstract class ClusterDestination implements ImageSubscriber {
     return [...this.#options.controller.image.topics.values()].map(({ name }) => name)
   }
 
+  /** The metadata image is always current, as are the ACLs. */
+  async refreshTopics(): Promise<void> {}
+
+  async refreshAcls(): Promise<void> {}
+
+  /** Every mirror is an exact copy. */
+  async previewMirror(): Promise<readonly string[]> {
+    return []
+  }
+
   topicById(topicId: Uuid): DestinationTopic | undefined {
     return viewOf(this.#options.controller.image.topics.get(topicId))
   }

@@ -1,6 +1,7 @@
 /** The destination adapter of a standalone node, which leads every partition and coordinates every group. */
 
 import { mapAll } from '../core/bounded-work.ts'
+import type { Condition } from '../core/health-reasons.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type { Destination, DestinationAdapter, GroupCommit, GroupOffset, Takeover } from '../link/ports/index.ts'
 import type { Controller } from '../metadata/controller-port.ts'
@@ -44,6 +45,12 @@ export class LocalDestination extends ClusterDestination implements DestinationA
     super(options)
     this.#options = options
   }
+
+  conditions(): readonly Condition[] {
+    return []
+  }
+
+  async refusalWithoutFence(): Promise<undefined> {}
 
   leads(): boolean {
     return true

@@ -88,6 +88,17 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
     return conflicts(this.#current().mirror.completeProducers())
   }
 
+  // Writes are quick, and an offset gap costs nothing.
+  supervise(): void {}
+
+  async assertMaySkip(): Promise<void> {}
+
+  mayLeaveGap(): boolean {
+    return true
+  }
+
+  onFollowing(): undefined {}
+
   startAt(offset: number): Promise<MirrorLogState> {
     return conflicts(this.#current().mirror.startAt(offset))
   }

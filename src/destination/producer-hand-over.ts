@@ -61,6 +61,8 @@ export function producerHandOver(cluster: ProducerHandOverOptions): HandOver & H
       )
       return { logs: logs.map(opened => finalLog(cluster, opened)), warnings: coded('PRODUCERS_AT_RISK', ...risks) }
     },
+    refusal: async () => undefined,
+    interrupt() {},
     deposeOtherNodes: async topicId => await cluster.brokers?.deposeOtherNodes(topicId),
     prepare: request => prepare(cluster, request),
     async retriedPartitions(topicId, partitions, forwardingKey) {

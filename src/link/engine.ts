@@ -166,7 +166,7 @@ export class Engine implements api.LinkEngine {
       began: () => this.#began(),
       ended: () => this.#ended(),
     })
-    stateLog.onProposal?.(proposal => acceptProposal(this.#context, proposal))
+    stateLog.leadership?.onProposal(proposal => acceptProposal(this.#context, proposal))
   }
 
   /**
@@ -181,7 +181,7 @@ export class Engine implements api.LinkEngine {
   async stop(): Promise<void> {
     this.forwarding.stop()
     this.#options.nodes?.close()
-    this.#options.destination.handOver.interrupt?.()
+    this.#options.destination.handOver.interrupt()
     await this.#coordinatorship.stop()
     this.#unsubscribe?.()
     this.events.stop()

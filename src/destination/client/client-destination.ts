@@ -1,8 +1,10 @@
 /** The destination adapter of client mode, which reaches the cluster only through its client port. */
+
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionOf } from '../../client/topic-directory.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { DeletionLog } from '../../core/deletion-log.ts'
+import { condition } from '../../core/health-reasons.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import { isRepartitionTopic } from '../../core/repartition-topics.ts'
@@ -172,6 +174,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       const found = cache.topics.byName(name)
       return found && cache.topicById(found.topicId)
     },
+    topicNames: () => cache.topics.all().map(({ name }) => name),
     topicById: topicId => cache.topicById(topicId),
     defaultTopicConfig: key => cache.defaultConfig(key),
     topicConfig: (topicId, key) => cache.config(topicId, key),
@@ -188,22 +191,36 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     deletions: appender.deletions,
     handOver: clientHandOver({ cache, appender, calls, fence, releaseFault: releaseCheck(parts) }),
     fence,
-    // A cluster that does not respond shows in `staleReason`.
+    // A cluster that does not respond shows in `conditions`.
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
-    staleReason: () => cache.staleReason(),
-    stateBlocker: () => stateBrokers.blocker(),
+    conditions(mirror) {
+      const ofCluster = [
+        ...condition('STALE_METADATA', cache.staleReason()),
+        ...condition('LINK_STATE_BLOCKED', stateBrokers.blocker()),
+      ]
+      if (!mirror) return ofCluster
+      const { topicId, name, isStopped } = mirror
+      const partitions = cache.topicById(topicId)?.partitions ?? 0
+      return [
+        ...ofCluster,
+        ...condition('TIME_SEARCH_FAILS', searches.warning(topicId, partitions)),
+        ...condition('VISIBLE_FILLERS', !isStopped && fillers.warning(topicId, partitions)),
+        ...condition('FENCE_NOT_REMOVABLE', !isStopped && releaseBlocker(parts, name)),
+      ]
+    },
     previewMirror: mirror => previewMirror(parts, mirror),
-    fillerWarning: topicId => fillers.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
-    searchWarning: topicId => searches.warning(topicId, cache.topicById(topicId)?.partitions ?? 0),
-    fenceWarning: topic => (releaseBlocker(parts, topic) ? undefined : fenceWarning(fence, topic)),
-    releaseBlocker: topic => releaseBlocker(parts, topic),
-    acceptFillers: options.appender.fillPolicy.acceptsFillers
-      ? undefined
-      : topicId => appender.acceptFillers(topicId, cache.requireTopic(topicId).partitions),
+    isStandalone: false,
+    fillers: {
+      needConsent: !options.appender.fillPolicy.acceptsFillers,
+      async accept(topicId) {
+        if (this.needConsent) await appender.acceptFillers(topicId, cache.requireTopic(topicId).partitions)
+      },
+    },
     acls: () => fence.acls.intended(),
     refreshAcls: () => fence.acls.refresh(),
     hasLogin: user => cache.facts.scramUsers.has(user),
     createTopic: (request, how) => admin.create(request, how),
+    refusalWithoutFence: async () => undefined,
     createPartitions: (topicId, count) => admin.grow(topicId, count),
     alterTopicConfigs: async (topicId, changes) => await cache.configs.alter(cache.requireTopic(topicId), changes),
     createAcls: acls => fence.acls.create(acls),
@@ -280,21 +297,16 @@ function releaseCheck(parts: Parts): ClientHandOverOptions['releaseFault'] {
   }
 }
 
-function releaseBlocker({ cache, fence }: Parts, topic: string): string | undefined {
-  if (cache.facts.mayAlterAcls || fence.deniedWriters(topic).length === 0) return undefined
+function releaseBlocker({ fence }: Parts, topic: string): string | undefined {
+  if (fence.isRemovable(topic)) return undefined
   return `${NOT_REMOVABLE} ${missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })}`
-}
-
-function fenceWarning(fence: ClientFence, topic: string): string | undefined {
-  const weakness = fence.acls.weakness(topic)
-  return weakness && `Clients can write to "${topic}", because ${weakness}. A foreign write fails the mirror.`
 }
 
 async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<string[]> {
   const { client, cache, fence, appender, missingOn } = parts
   const { topic, configs, source } = mirror
   await fence.acls.prepare()
-  const unfenced = fenceWarning(fence, topic)
+  const unfenced = fence.weakness(topic)
   const missing = fence.acls.grantsItself ? [] : await missingOn(topic, MIRROR_OPERATIONS)
   const warnings = [
     ...missing.map(cause => `Mirroring "${topic}" can stall, because ${cause}`),

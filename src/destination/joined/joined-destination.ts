@@ -5,6 +5,7 @@
 
 import type { Connections } from '../../client/shared-requests.ts'
 import { Batcher } from '../../core/batcher.ts'
+import { type Condition, condition } from '../../core/health-reasons.ts'
 import type { Random } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type {
@@ -57,6 +58,7 @@ export interface JoinedDestinationOptions extends ClusterDestinationOptions {
 }
 
 export class JoinedDestination extends ClusterDestination implements DestinationAdapter {
+  readonly isStandalone = false
   readonly fence: JoinedFence
   readonly handOver: DestinationAdapter['handOver']
   readonly takeover: Takeover
@@ -111,12 +113,11 @@ export class JoinedDestination extends ClusterDestination implements Destination
     this.replication = joinedReplication({ ...options, image: () => options.controller.image })
   }
 
-  stateBlocker(): string | undefined {
-    return this.replication.stateBlocker()
-  }
-
-  staleReason(): string | undefined {
-    return this.#options.staleReason()
+  conditions(): readonly Condition[] {
+    return [
+      ...condition('STALE_METADATA', this.#options.staleReason()),
+      ...condition('LINK_STATE_BLOCKED', this.replication.stateBlocker()),
+    ]
   }
 
   leads(topicId: Uuid, partition: number): boolean {

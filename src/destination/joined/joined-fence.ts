@@ -200,6 +200,19 @@ export class JoinedFence implements ExternalFence, FenceAdmin, LeadershipTransfe
     if (touched.size > 0) for (const listener of this.#listeners) listener([...touched])
   }
 
+  weakness(): undefined {}
+
+  /** The fence denies `User:*`, and no principal by name. */
+  deniedWriters(): readonly string[] {
+    return []
+  }
+
+  /** The fence's configs are fixed. */
+  async follow(): Promise<void> {}
+
+  /** The nodes need no access of their own. */
+  async withdraw(): Promise<void> {}
+
   isTakenAway(topicId: Uuid, partition: number): boolean {
     const { image } = this.#options.controller
     return isTakenAway(image, image.topics.get(topicId)?.partitions[partition])

@@ -116,6 +116,8 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
       },
       reached: offset => this.#replayed.reached(offset, { clock, timeoutMs: BEHIND_MS }),
       handOver: () => this.#handOver.run(),
+      propose: (records, refusal) => this.propose(records, refusal),
+      onProposal: listener => this.onProposal(listener),
     }
   }
 

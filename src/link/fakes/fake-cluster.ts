@@ -204,6 +204,12 @@ export class FakeCluster {
         return () => this.#listeners.delete(listener)
       },
       leads: () => true,
+      isStandalone: false,
+      refreshTopics: async () => {},
+      refreshAcls: async () => {},
+      conditions: () => [],
+      previewMirror: async () => [],
+      refusalWithoutFence: async () => undefined,
       needsOverride: (key, value) => this.fence.isExternal || this.defaultConfigs.get(key) !== value,
       appender: {
         isolation: 'read_uncommitted',
@@ -214,6 +220,7 @@ export class FakeCluster {
         },
         open,
         truncate: this.canTruncate ? truncate : undefined,
+        truncationRefusal: async () => undefined,
       },
       takeover: this.canTruncate ? takeover : undefined,
       openNodeLog: async (topicId, partition) => {

@@ -134,6 +134,11 @@ export class FakeFence {
           if (kind === 'forwarding') this.forwarding.add(topicId)
           else this.forwarding.delete(topicId)
         }),
+      releases: { check: async () => ({ refused: [], blocker: undefined }), refused: () => [] },
+      weakness: () => undefined,
+      deniedWriters: () => [],
+      follow: async () => {},
+      withdraw: async () => {},
       obsoleteAllows: () => this.obsoleteAllows,
       forget: async (topic, keptAcls = []) => {
         this.acls.set(topic, this.acls.get(topic)?.filter(acl => keptAcls.includes(acl)) ?? [])

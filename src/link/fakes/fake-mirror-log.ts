@@ -13,7 +13,7 @@ import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { isForwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
-import type { AppendResult, MirrorLog, MirrorLogState, OpenTransaction } from '../ports/index.ts'
+import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState, OpenTransaction } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 
 interface StoredBatch {
@@ -144,6 +144,16 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
       return { kind: 'appended' }
     })
   }
+
+  supervise(_supervisor: LogSupervisor): void {}
+
+  async assertMaySkip(): Promise<void> {}
+
+  mayLeaveGap(): boolean {
+    return true
+  }
+
+  onFollowing(): undefined {}
 
   startAt(offset: number): Promise<MirrorLogState> {
     return this.#process.effect('start at', () => {

@@ -164,7 +164,7 @@ export class FakeSource implements SourceClusterFactory {
   /** Tells every partition that a rate limit delays its next fetch. */
   throttle(limit: RateLimit): void {
     this.bindingLimit = limit
-    for (const { sink } of this.#fetching.values()) sink.onThrottled?.(this.#clock.monotonicMs())
+    for (const { sink } of this.#fetching.values()) sink.onThrottled(this.#clock.monotonicMs())
   }
 
   /** A fetcher with a bug: it asks for this partition (`topic-partition`) no more. */
@@ -289,6 +289,7 @@ export class FakeSource implements SourceClusterFactory {
       limitRate: bytesPerSecond => {
         this.rateLimit = bytesPerSecond
       },
+      waitsForLine: () => false,
       bindingLimit: () => this.bindingLimit,
       heldBackMs: 0,
     }

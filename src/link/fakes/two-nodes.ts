@@ -193,15 +193,16 @@ export class TwoNodes {
         this.#batches.push(records)
         for (const one of NODES) this.#deliver(one)
       },
-      propose: async records => {
-        const leads = (_topicId: string, partition: number) => this.#leader(partition) === node
-        const proposal = { sender: `node ${node}`, records, isCurrent: () => true, leads }
-        await this.#reader(this.#coordinator).onProposal?.(proposal)
-      },
-      onProposal: listener => {
-        reader.onProposal = listener
-      },
       leadership: {
+        propose: async records => {
+          const leads = (_topicId: string, partition: number) => this.#leader(partition) === node
+          const proposal = { sender: `node ${node}`, records, isCurrent: () => true, leads }
+          await this.#reader(this.#coordinator).onProposal?.(proposal)
+        },
+        onProposal: listener => {
+          reader.onProposal = listener
+        },
+        handOver: async () => false,
         get term() {
           return isCoordinator() ? nodes.#term : undefined
         },

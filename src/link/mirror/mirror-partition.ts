@@ -87,9 +87,6 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
 
 /** How long a source partition must appear empty before the mirror skips to its log start offset. */
 const emptyMs = 5000
-/** Longer than the wait for the lease of a lost node. */
-const slowReclaimMs = 10_000
-const slowReclaim = "waiting to append: the end of the mirror's log is not confirmed yet"
 
 export class MirrorPartition implements FetchSink {
   readonly topicId: Uuid | undefined
@@ -201,11 +198,9 @@ export class MirrorPartition implements FetchSink {
     metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs() })
     try {
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
-      if (log.supervise) {
-        // Its append can fill an offset gap for minutes, and the lag must show meanwhile.
-        metrics.lag.seen(batches)
-        await log.onFollowing?.()
-      }
+      // An append can fill an offset gap for minutes, and the lag must show meanwhile.
+      metrics.lag.seen(batches)
+      await log.onFollowing()
       await ledger.extend((isRepaired ? verifyBatches(records, context) : verified).newEpochs, before)
       if (records.length > 0) {
         await appendBatches(log, records, before, verified.nextOffset)
@@ -309,20 +304,11 @@ export class MirrorPartition implements FetchSink {
    * partition too briefly for the pipeline to stop, and the mirror must not continue after batches that it appended.
    */
   async #foreignTail(): Promise<SinkDecision | undefined> {
-    const { log, metrics, clock } = this.#options
-    const report = (): void => {
-      metrics.transientError ??= slowReclaim
-    }
-    // A supervised log reads its end over the network. Nothing is fetched meanwhile, so the lag would stay at 0.
-    const slow = log.supervise && clock.after(slowReclaimMs, report)
     try {
-      await log.reclaim()
-      if (metrics.transientError === slowReclaim) metrics.transientError = undefined
+      await this.#options.log.reclaim()
       return undefined
     } catch (error) {
       return this.#held(error)
-    } finally {
-      slow?.cancel()
     }
   }
 
@@ -346,7 +332,7 @@ export class MirrorPartition implements FetchSink {
   #keepsRecordsBelow(earliest: number): boolean {
     const { log, trail, compaction } = this.#options
     const { logEndOffset } = log.state()
-    if (compaction().isCompacted || log.mayLeaveGap?.(earliest - logEndOffset) === false) return false
+    if (compaction().isCompacted || !log.mayLeaveGap(earliest - logEndOffset)) return false
     return trail.isNeededBelow(logEndOffset)
   }
 

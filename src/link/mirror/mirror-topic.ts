@@ -142,7 +142,7 @@ export class MirrorTopic {
         end: () => replication.brokersEnd(this.topicId, partition),
         commitBlocker: () => replication.commitBlocker(this.topicId, partition),
       }
-      const bindingLimit = () => this.#options.source.fetcher.bindingLimit?.(sourceTopic, partition)
+      const bindingLimit = () => this.#options.source.fetcher.bindingLimit(sourceTopic, partition)
       const metrics = new PartitionMetrics(partition, brokers, bindingLimit, this.#options.suspensions)
       const pipeline = this.#pipeline(metrics, startOffsets[partition] ?? 0)
       this.#metrics.push(metrics)

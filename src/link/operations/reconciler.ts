@@ -140,7 +140,7 @@ export class Reconciler {
     const { desired } = this.#context
     const isMirror = (topic: string): boolean =>
       desired.links().some(({ linkId }) => (desired.mirror(linkId, topic)?.state ?? 'STOPPED') !== 'STOPPED')
-    const withdraw = async () => await this.#context.admin().fence?.withdraw?.(isMirror)
+    const withdraw = async () => await this.#context.admin().fence?.withdraw(isMirror)
     withdraw().catch(error => this.#failed("could not remove the nodes' access to stopped mirrors", error))
   }
 

@@ -38,7 +38,7 @@ export interface Appender {
    */
   readonly tracksLeaderEpochs: boolean
   /** True if clients send their Produce requests to the node that mirrors a partition, so that it can forward them. */
-  readonly receivesProduce?: boolean
+  readonly receivesProduce: boolean
   /** Rejects unless this node mirrors the partition. */
   open(topicId: Uuid, partition: number): Promise<MirrorLog>
   /** Truncates a log that `open` would open, durably. Absent if an append cannot be undone. */
@@ -46,13 +46,13 @@ export interface Appender {
     | ((topicId: Uuid, partition: number, offset: number, evidence: TruncationEvidence) => Promise<void>)
     | undefined
   /** Resolves to the reason if `truncate` would refuse this offset for good. Any node may call it. */
-  readonly truncationRefusal?: (topicId: Uuid, partition: number, offset: number) => Promise<string | undefined>
+  truncationRefusal(topicId: Uuid, partition: number, offset: number): Promise<string | undefined>
 }
 
 /** A partition that this node mirrors. */
 export interface MirrorLog extends NodeLog {
-  /** Call it whenever mirroring starts. Absent if every write is quick, and lands at its offset or not at all. */
-  supervise?(supervisor: LogSupervisor): void
+  /** Call it whenever mirroring starts. A log whose writes are quick, and land at their offset, ignores it. */
+  supervise(supervisor: LogSupervisor): void
   /** Removes markers that another leader has appended, and rejects if there are records. Call it before any write. */
   reclaim(): Promise<void>
   /**
@@ -62,13 +62,13 @@ export interface MirrorLog extends NodeLog {
   startAt(offset: number): Promise<MirrorLogState>
   /**
    * Fails the mirror and rejects, unless the operator has accepted fillers for the offsets that the source has deleted
-   * above the log end. Absent if the destination writes none.
+   * above the log end. Resolves at once if the destination writes none.
    */
-  assertMaySkip?(): Promise<void>
-  /** False if `startAt` should skip this many offsets only in an empty log. Absent if a gap costs nothing. */
-  mayLeaveGap?(offsets: number): boolean
+  assertMaySkip(): Promise<void>
+  /** False if `startAt` should skip this many offsets only in an empty log. */
+  mayLeaveGap(offsets: number): boolean
   /** The source has the offset at the log end. Consumers may start from now on, so a consent to fillers ends. */
-  onFollowing?(): Promise<void>
+  onFollowing(): Promise<void> | undefined
   /**
    * Appends verified batches at their offsets, if the log has the expected end offset and leader epoch. The first batch
    * of an empty log may begin below that offset. The buffer may be changed in place until the call settles.

@@ -1,10 +1,11 @@
 /**
- * The local cluster. An adapter in `src/destination` describes it by what it can do: an optional member is an ability
+ * The local cluster. An adapter in `src/destination` describes it by what it can do: an optional member is a capability
  * that some destinations lack. Every node reads through `Destination`, and only the link coordinator gets
  * `DestinationAdmin`.
  */
 
 import type { GroupConfigResults } from '../../core/group-config-result.ts'
+import type { Condition, HealthCode } from '../../core/health-reasons.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'
@@ -38,12 +39,29 @@ export type CreateTopicResult =
   | { readonly ok: true; readonly topic: DestinationTopic }
   | { readonly ok: false; readonly reason: CreateTopicFailure; readonly message: string }
 
+export interface MirrorRef {
+  readonly topicId: Uuid
+  readonly name: string
+  readonly isStopped: boolean
+}
+
+/** Records that use up the offsets which the source has deleted. Consumers can read them. */
+export interface Fillers {
+  /** False if the operator has accepted them for all mirrors. */
+  readonly needConsent: boolean
+  /** Lets a mirror skip deleted offsets. */
+  accept(topicId: Uuid): Promise<void>
+}
+
+/** The message of a condition of the whole cluster, if it holds now. */
+export const conditionOf = (destination: Pick<Destination, 'conditions'>, code: HealthCode): string | undefined =>
+  destination.conditions().find(found => found.code === code)?.message
+
 /** What any node may do. Synchronous members read from memory, and show the node's own completed changes. */
 export interface Destination {
   readonly clusterId: string
   topic(name: string): DestinationTopic | undefined
-  /** Absent if producers never connect to this cluster's nodes. */
-  topicNames?(): readonly string[]
+  topicNames(): readonly string[]
   topicById(topicId: Uuid): DestinationTopic | undefined
   /** The value that a new topic would have. Undefined if this cluster does not know the key. */
   defaultTopicConfig(key: string): string | null | undefined
@@ -67,25 +85,15 @@ export interface Destination {
   /** Absent if the log that the appender reports is all that the cluster holds. */
   readonly replication?: Replication | undefined
   /** True if the cluster is one broker, and can never be more. */
-  readonly isStandalone?: boolean
-  /** Learns of topics that clients have deleted or created. Never rejects. Absent if the node learns that at once. */
-  refreshTopics?(): Promise<void>
-  /** Why this node's metadata may be outdated, with the remedy. Absent if it is always current. */
-  staleReason?(): string | undefined
-  /** Why the link state cannot be written, with the remedy. Only the link coordinator must know it. */
-  stateBlocker?(): string | undefined
-  /** Warns of a new mirror's limits and costs. Absent if every mirror is an exact copy that clients cannot write. */
-  previewMirror?(mirror: PlannedMirror): Promise<readonly string[]>
-  /** Warns of records that only use up offsets, if consumers can read any. Absent if the destination writes none. */
-  fillerWarning?(topicId: Uuid): string | undefined
-  /** Warns that a search by time finds no offset. Absent if the destination adds nothing that could cause that. */
-  searchWarning?(topicId: Uuid): string | undefined
-  /** Warns that clients can write to a mirror. Absent if the fence or the write gate always stops them. */
-  fenceWarning?(topic: string): string | undefined
-  /** Names a permission without which no stop can remove the fence. Absent if the fence needs none. */
-  releaseBlocker?(topic: string): string | undefined
-  /** Lets a mirror skip deleted offsets with fillers, which consumers can read. Absent if that needs no consent. */
-  readonly acceptFillers?: ((topicId: Uuid) => Promise<void>) | undefined
+  readonly isStandalone: boolean
+  /** Present if the destination cannot leave an offset gap. */
+  readonly fillers?: Fillers | undefined
+  /** Learns of topics that clients have deleted or created, unless the node learns that at once. Never rejects. */
+  refreshTopics(): Promise<void>
+  /** What lowers the health now: the conditions of the whole cluster, and with `mirror` also those of that topic. */
+  conditions(mirror?: MirrorRef): readonly Condition[]
+  /** Warns of a new mirror's limits and costs. */
+  previewMirror(mirror: PlannedMirror): Promise<readonly string[]>
   /** `retentionMs` is how long the cluster keeps the offsets of an idle group. */
   readonly groups: DestinationGroups & { readonly retentionMs: number }
   /** Undefined if the cluster has no share groups (KIP-932). Their offsets are start offsets, without metadata. */
@@ -93,8 +101,8 @@ export interface Destination {
   /** A group has configs whether or not it exists. */
   groupConfigs(groupIds: readonly string[]): Promise<GroupConfigResults>
   acls(): ClusterAcls
-  /** Makes `acls` current. Absent if it follows the cluster's metadata log. */
-  refreshAcls?(): Promise<void>
+  /** Makes `acls` current. */
+  refreshAcls(): Promise<void>
   /** True if the user has SCRAM credentials in this cluster. */
   hasLogin(user: string): boolean
 }
@@ -115,10 +123,10 @@ export interface DestinationAdmin {
     options: { validateOnly: boolean },
   ): Promise<CreateTopicResult>
   /**
-   * Why the cluster would refuse this topic without a write fence. Absent if `createTopic` refuses it then too.
-   * Changes nothing.
+   * Why the cluster would refuse this topic without a write fence, although `createTopic` accepts it. Changes
+   * nothing.
    */
-  refusalWithoutFence?(request: Parameters<DestinationAdmin['createTopic']>[0]): Promise<string | undefined>
+  refusalWithoutFence(request: Parameters<DestinationAdmin['createTopic']>[0]): Promise<string | undefined>
   /** Grows the topic to `count` partitions, and resolves when it has them. Idempotent. */
   createPartitions(topicId: Uuid, count: number): Promise<void>
   /** Sets overrides, or with null removes them; other keys stay. Rejects with the reason, having changed nothing. */

@@ -1,4 +1,4 @@
-/** Two optional abilities of a destination: a write fence in the cluster, and the takeover of an ordinary topic. */
+/** Two optional capabilities of a destination: a write fence in the cluster, and the takeover of an ordinary topic. */
 import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding } from './acl-ports.ts'
 import type { ReleaseChecks } from './refused-configs.ts'
@@ -46,8 +46,9 @@ export interface FenceChange {
 export interface ExternalFence {
   /** Topic configs that the fence overrides while mirroring. The mirror's record keeps the intended values. */
   readonly overriddenConfigs: ReadonlySet<string>
-  /** Absent if the cluster accepts every config at a release. */
-  readonly releases?: ReleaseChecks | undefined
+  readonly releases: ReleaseChecks
+  /** Warns that clients can write to the topic in spite of the fence. */
+  weakness(topic: string): string | undefined
   /** Reports the topics whose fence may have changed. Returns the function that unsubscribes. */
   onDisturbed(listener: (topicIds: readonly Uuid[]) => void): () => void
   /** True if the partition was reassigned so that no Lockstep node can mirror it. */
@@ -59,10 +60,10 @@ export interface ExternalFence {
   obsoleteAllows(): readonly AclBinding[]
   /**
    * The principals that have a DENY WRITE only for the fence, and `fenceAllowOf` those whose ALLOW entries on the topic
-   * belong to it. Absent if the fence names no principal.
+   * belong to it.
    */
-  deniedWriters?(topic: string): readonly string[]
-  /** Present if a link that forwards needs another fence. `FenceAdmin.change` is then present too. */
+  deniedWriters(topic: string): readonly string[]
+  /** Present if a link that forwards needs another fence. */
   readonly forwarding?: ForwardingFence | undefined
 }
 
@@ -70,13 +71,13 @@ export interface FenceAdmin {
   /** Reverts external changes to the fence, and resolves to their names. Level-triggered. */
   restore(topicId: Uuid): Promise<readonly string[]>
   /** Sets the overrides that depend on the intended values of `overriddenConfigs`, if the fence has any. */
-  follow?(topicId: Uuid, intended: ReadonlyMap<string, string>): Promise<void>
-  /** Replaces the topic's fence, which stays effective throughout. Any process may repeat the call. */
-  change?(request: FenceChange): Promise<void>
+  follow(topicId: Uuid, intended: ReadonlyMap<string, string>): Promise<void>
+  /** Replaces the topic's fence, which stays effective throughout. Repeatable. Only for a fence with `forwarding`. */
+  change(request: FenceChange): Promise<void>
   /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. It leaves `keptAcls`. */
   forget(topic: string, keptAcls?: readonly FenceAcl[]): Promise<void>
   /** Removes the access that the nodes needed until a mirror was STOPPED or deleted. Level-triggered. */
-  withdraw?(isMirror: (topic: string) => boolean): Promise<void>
+  withdraw(isMirror: (topic: string) => boolean): Promise<void>
 }
 
 /** Turns a topic that has records into a mirror. Any process may repeat a call, which rejects with its blocker. */

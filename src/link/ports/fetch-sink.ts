@@ -91,7 +91,7 @@ export interface FetchSink {
    * A rate limit delays the next response for long, and the source can receive records unseen meanwhile. Unlike the
    * other methods, this can be called while one of them runs. The next response is delivered even if it is empty.
    */
-  onThrottled?(atMs: number): void
+  onThrottled(atMs: number): void
 }
 
 /** `mirror.max.bytes.per.second`, or a client quota of the source cluster. */
@@ -103,12 +103,12 @@ export interface SourceFetcher {
   start(topic: string, partition: number, sink: FetchSink): void
   /** After it resolves the sink is not called any more. */
   stop(topic: string, partition: number): Promise<void>
-  /** True while the partition's data is in flight or queued behind other data. Absent without a network. */
-  waitsForLine?(topic: string, partition: number): boolean
+  /** True while the partition's data is in flight or queued behind other data. */
+  waitsForLine(topic: string, partition: number): boolean
   /** Limits the bytes per second of all partitions together. Undefined removes the limit. */
   limitRate(bytesPerSecond: number | undefined): void
   /** The limit that currently sets the pace of the partition's fetches. A limit that is not reached does not count. */
-  bindingLimit?(topic: string, partition: number): RateLimit | undefined
+  bindingLimit(topic: string, partition: number): RateLimit | undefined
   /** How long that limit or the source has throttled fetches, summed over all connections. */
   readonly heldBackMs: number
 }

@@ -80,7 +80,7 @@ export interface HandOverRequest {
 export interface HandOverPreviews {
   preview(topicId: Uuid, action: HandOverAction): Promise<HandOverPreview>
   /** Which fillers make a stop unsafe now, with the remedy. An accepted stop cannot be withdrawn. */
-  refusal?(topicId: Uuid): Promise<string | undefined>
+  refusal(topicId: Uuid): Promise<string | undefined>
   previewLogs(
     topicId: Uuid,
     partitions: readonly number[],
@@ -100,9 +100,9 @@ export interface HandOver {
     request: HandOverRequest,
   ): Promise<{ readonly endOffsets: ReadonlyMap<number, number>; readonly warnings: readonly Warning[] }>
   /** The partitions that a node leads, and in which a producer may still retry a batch that was forwarded. */
-  retriedPartitions?(topicId: Uuid, partitions: readonly number[], forwardingKey: string): Promise<readonly number[]>
+  retriedPartitions(topicId: Uuid, partitions: readonly number[], forwardingKey: string): Promise<readonly number[]>
   /** Ends the waits of `prepare` for good, because the engine is stopping. The next coordinator continues the stop. */
-  interrupt?(): void
+  interrupt(): void
   /** What another process needs to continue a release. The engine stores it without reading it. */
   plan(topicId: Uuid): string
   /** Makes the topic writable, without loss below `endOffsets`. Resolves to warnings for the operator. */

@@ -52,6 +52,10 @@ export interface LogSupervisor {
   compareTail(fromOffset: number): Promise<string | undefined>
   /** The timestamp of the source's first record from this offset on, or -1 if there is none or it is unknown. */
   sourceTimestampAt(offset: number): Promise<number>
+  /** Shows the log's state in the metrics before its first append, and keeps the log in use after an error. */
+  attach(): void
+  /** Reports that the log has not confirmed its end for long, or that it has now. Nothing is fetched meanwhile. */
+  setWaiting(isWaiting: boolean): void
   /** Fails the mirror, for a fatal error outside `append`. */
   fail(reason: string, isForeignWrite?: boolean): void
 }

@@ -33,7 +33,15 @@ export interface StateLeadership {
   /** Resolves when this node has replayed everything below `position`. Rejects after a timeout. */
   reached(position: number): Promise<void>
   /** Passes the leadership to an in-sync node that was not tried yet. Resolves to false if there is none. */
-  handOver?(): Promise<boolean>
+  handOver(): Promise<boolean>
+  /**
+   * Asks the coordinator on another node to write these records, which must be based on the state that is replayed at
+   * the time of the call. Resolves when `onRecords` has seen them. Rejects as soon as another write changes one of
+   * their keys or `refusal` returns a reason, and after a timeout if the coordinator does not respond.
+   */
+  propose(records: readonly StateRecord[], refusal: ProposalRefusal): Promise<void>
+  /** Delivers proposals while this node coordinates. A proposal may be repeated, and a refusal gets no response. */
+  onProposal(listener: (proposal: StateProposal) => Promise<void>): void
 }
 
 /** Records that the leader of a mirror partition, on another node, asks the coordinator to write. */
@@ -68,14 +76,6 @@ export interface StateLog {
   append(records: readonly StateRecord[]): Promise<void>
   /** Absent if the cluster has no other nodes. This node is then always the coordinator. */
   readonly leadership?: StateLeadership
-  /**
-   * Asks the coordinator on another node to write these records, which must be based on the state that is replayed at
-   * the time of the call. Resolves when `onRecords` has seen them. Rejects as soon as another write changes one of
-   * their keys or `refusal` returns a reason, and after a timeout if the coordinator does not respond.
-   */
-  propose?(records: readonly StateRecord[], refusal: ProposalRefusal): Promise<void>
-  /** Delivers proposals while this node coordinates. A proposal may be repeated, and a refusal gets no response. */
-  onProposal?(listener: (proposal: StateProposal) => Promise<void>): void
   close(): Promise<void>
 }
 

@@ -198,7 +198,7 @@ function partitionRound(parts: EngineParts, link: TaskedLink): Round {
   const destination = {
     createPartitions: (topicId: Uuid, count: number) =>
       guarded(topicId, () => parts.admin().createPartitions(topicId, count)),
-    acceptFillers: parts.destination.acceptFillers,
+    fillers: parts.destination.fillers,
   }
   const seen = ({ mirrorTopic, topicId }: MirrorRecord, count: number) => {
     const mirror = link.mirror(mirrorTopic)
@@ -273,7 +273,7 @@ function autoCreateRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions[
     const record = desired.link(linkId)
     if (record?.remoteClusterId === undefined) throw new SourceError('retriable', 'the source has not been reached yet')
     const { remoteClusterId: clusterId } = record
-    await destination.refreshTopics?.()
+    await destination.refreshTopics()
     return await autoCreateMirrors({
       desired,
       destination,

@@ -39,6 +39,8 @@ function fixture(how: { term?: number; vacancy?: string; missingKey?: () => stri
       lateRequestsMs: 10_000,
       position: 0,
       reached: async () => {},
+      propose: async () => {},
+      onProposal: () => {},
       handOver: async () => {
         reported.push('hand over')
         return state.handOver

@@ -128,7 +128,7 @@ export class Coordinatorship {
     this.#loggedMissingKey = reason
     if (reason === undefined) return false
     try {
-      if (!(await stateLog.leadership?.handOver?.())) return false
+      if (!(await stateLog.leadership?.handOver())) return false
       logger.warn('requested a handover of the link coordinator role', { reason })
       return true
     } catch (error) {

@@ -103,10 +103,10 @@ export class MirrorTopicConfigs {
     const record = this.#fenced(topicId)
     if (!record || !isFenced(record) || record.stopping) return
     try {
-      await this.#admin().fence?.follow?.(topicId, record.trueConfigs)
+      await this.#admin().fence?.follow(topicId, record.trueConfigs)
     } finally {
       // The next call repeats a check that an outage has ended.
-      this.#destination.fence?.releases?.check(topicId, record.trueConfigs).catch(() => {})
+      this.#destination.fence?.releases.check(topicId, record.trueConfigs).catch(() => {})
     }
   }
 

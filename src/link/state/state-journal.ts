@@ -89,10 +89,10 @@ export class StateJournal {
    * Settles like `append`, and also rejects if the proposal is outdated or refused.
    */
   report(records: readonly StateRecord[], refusal: ProposalRefusal): Promise<void> {
-    const { propose } = this.#log
-    return this.isCoordinator || !propose || records.length === 0
+    const { leadership } = this.#log
+    return !leadership || this.isCoordinator || records.length === 0
       ? this.append(records)
-      : propose.call(this.#log, records, refusal)
+      : leadership.propose(records, refusal)
   }
 
   /** True if this node leads the state topic, as far as it knows. */

@@ -2,6 +2,7 @@
 
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { condition } from '../../core/health-reasons.ts'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { textsOf } from '../../core/warnings.ts'
@@ -27,7 +28,8 @@ async function linked(t: TestContext) {
       topic: name => outdated.get(name) ?? destination.topic(name),
       refreshTopics: async () => outdated.clear(),
       fence: destination.fence && { ...destination.fence, follow, deniedWriters: () => adapter.denied ?? [] },
-      fillerWarning: () => adapter.fillers,
+      conditions: (mirror?: unknown) => condition('VISIBLE_FILLERS', mirror !== undefined && adapter.fillers),
+      fillers: { needConsent: false, accept: async () => {} },
       handOver: { ...destination.handOver, refusal: async () => adapter.refusal },
       previewMirror: async ({ topic, source }: PlannedMirror) => [
         source ? `${topic} ends at ${(await source.endOffsets()).get(0)}` : `${topic} is not read`,

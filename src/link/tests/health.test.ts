@@ -1,6 +1,8 @@
 /** Every case here once showed ACTIVE, a lag of 0 and no warning. The engine runs as node 101 beside Kafka brokers. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { condition } from '../../core/health-reasons.ts'
 import type { NumberedEvent } from '../api/event-api.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { PartitionReplicas, Replication } from '../ports/index.ts'
@@ -45,8 +47,10 @@ async function mirroring(configs: Record<string, string> = {}) {
     return {
       ...destination,
       replication,
-      stateBlocker: () => brokers.stateBlocker,
-      staleReason: () => brokers.stale,
+      conditions: () => [
+        ...condition('LINK_STATE_BLOCKED', brokers.stateBlocker),
+        ...condition('STALE_METADATA', brokers.stale),
+      ],
       leads: () => brokers.leader?.id === 101,
       createPartitions: (...of) =>
         faults.growth ? Promise.reject(new Error(faults.growth)) : destination.createPartitions(...of),
@@ -239,7 +243,13 @@ test('a reason that covers several partitions names the brokers that each of the
     report: undefined,
     leaderError: undefined,
   }))
-  const [reason] = mirrorHealth({ activity: 'halted', partitions, isCoordinator: true, taskErrors: [] }).reasons
+  const [reason] = mirrorHealth({
+    activity: 'halted',
+    partitions,
+    isCoordinator: true,
+    conditions: [],
+    hasLinkOutage: false,
+  }).reasons
   deepEqual(reason?.partitions, [0, 1])
   match(reason?.message ?? '', /Restart brokers 2 and 3, which are down$/)
 })

@@ -6,7 +6,7 @@ import type { LogSupervisor } from '../ports/index.ts'
 
 async function supervised(t: TestContext) {
   const fixture = new EngineFixture()
-  const seen: { supervisor?: LogSupervisor; fillingTo?: number; reclaimed?: Promise<void> } = {}
+  const seen: { supervisor?: LogSupervisor; fillingTo?: number } = {}
   const destinationOf = fixture.cluster.destination.bind(fixture.cluster)
   fixture.cluster.destination = process => {
     const destination = destinationOf(process)
@@ -14,7 +14,6 @@ async function supervised(t: TestContext) {
       const log = await destination.appender.open(topicId, partition)
       const state = log.state.bind(log)
       log.state = () => (seen.fillingTo === undefined ? state() : { ...state(), fillingTo: seen.fillingTo })
-      log.reclaim = async () => await seen.reclaimed
       log.supervise = supervisor => {
         seen.supervisor = supervisor
       }
@@ -54,15 +53,10 @@ test('a fill shows its progress, and does not count as blocked', async t => {
 
 // The mirror stayed HEALTHY with lag 0 for as long as the destination's requests took to time out.
 test('a log that takes long to confirm its end is reported until it has', async t => {
-  const { fixture, source, seen, view } = await supervised(t)
-  const confirmed = Promise.withResolvers<void>()
-  seen.reclaimed = confirmed.promise
-  source.append(batchAt(3, 1))
-  const mirrored = fixture.source.deliver()
-  await fixture.clock.advance(10_000)
+  const { supervisor, view } = await supervised(t)
+  supervisor.setWaiting(true)
   const { reasons } = view().health
-  confirmed.resolve()
-  await mirrored
+  supervisor.setWaiting(false)
   deepEqual([reasons.map(({ code }) => code), view().health.level], [['PARTITION_BLOCKED'], 'HEALTHY'])
 })
 

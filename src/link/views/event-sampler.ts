@@ -4,9 +4,9 @@
  */
 
 import type { Clock, Timer } from '../../core/clock.ts'
+import type { HealthCode } from '../../core/health-reasons.ts'
 import { scanPeriodMs } from '../../core/scan-period.ts'
 import type { LinkView, MirrorHealth, MirrorStatus } from '../api/engine-api.ts'
-import type { HealthCode } from '../api/health-api.ts'
 import type { EventLog } from './event-log.ts'
 import type { LagSummary } from './lag-view.ts'
 

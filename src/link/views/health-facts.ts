@@ -1,7 +1,11 @@
 /** Gathers what `mirrorHealth` decides from: the record, the metadata, the leaders' reports and the link's tasks. */
+
+import { type Condition, condition } from '../../core/health-reasons.ts'
+import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import type { MirrorHealth } from '../api/health-api.ts'
 import type { TaskError } from '../api/statuses.ts'
 import { taskRows, tasksWhere } from '../api/task-rows.ts'
+import { REFUSAL_REMEDY, refusalText } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -9,48 +13,96 @@ import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { loopMessage } from '../tasks/topics/chain-check.ts'
 import { withRemedy } from './failure-remedies.ts'
 import type { LagParts, Live } from './lag-view.ts'
-import { type MirrorFacts, mirrorHealth } from './mirror-health.ts'
+import { counted, type MirrorFacts, mirrorHealth, taskFailure } from './mirror-health.ts'
 import { tombstoneRisk } from './tombstone-risk.ts'
 
 export type HealthParts = LagParts & Pick<OperationContext, 'desired' | 'chains' | 'coordinates'>
+
+interface TaskFailure {
+  readonly task: string
+  readonly message: string
+}
+
+const NO_COORDINATOR =
+  'no link coordinator has taken over, so syncs and mirror actions do not run. ' +
+  'Check the nodes with "lockstep node list"'
 
 const mirrorTasks = tasksWhere(row => row.healthOrder).sort(
   (a, b) => Number(taskRows[a].healthOrder) - Number(taskRows[b].healthOrder),
 )
 
 export function healthOf(context: HealthParts, record: MirrorRecord, live: Live): MirrorHealth {
-  const { runtime, topic, partitions } = live
-  const chain = context.chains.of(record)
+  const { runtime, partitions } = live
   const link = runtime?.health
-  const isPending = record.stopping !== undefined || record.state.startsWith('PENDING_')
-  const waiting = pendingReason(record, live)
-  const taskErrors = runtime ? taskErrorsOf(context, record, runtime) : []
+  const conditions = topicConditions(context, record, live)
   const facts: MirrorFacts = {
     activity: activityOf(record, runtime),
     partitions,
-    staleReason: context.destination.staleReason?.(),
-    stateBlocker: context.destination.stateBlocker?.(),
+    conditions,
     isCoordinator: context.coordinates(),
-    failure: record.state === 'FAILED' ? failureOf(record) : undefined,
-    transition: isPending ? `the mirror is ${record.state}${waiting === null ? '' : `: ${waiting}`}` : undefined,
-    linkOutage:
-      link && link.state !== 'ACTIVE'
-        ? { isFailed: link.state === 'FAILED', message: link.message ?? 'the source does not respond' }
-        : undefined,
-    sourcePartitions: topic?.sourcePartitions,
-    taskErrors,
-    loop: record.state === 'ACTIVE' && chain.isLoop ? loopMessage(record.mirrorTopic, chain) : undefined,
-    tombstoneRisk: tombstoneRisk(context, record, live),
-    fillerWarning: record.state === 'STOPPED' ? undefined : context.destination.fillerWarning?.(record.topicId),
-    searchWarning: context.destination.searchWarning?.(record.topicId),
-    refusedConfigs: context.destination.fence?.releases?.refused(record.topicId),
-    releaseBlocker: record.state === 'STOPPED' ? undefined : context.destination.releaseBlocker?.(record.mirrorTopic),
-    strandedRecords: runtime?.stranded.of(record)?.records,
-    mayBeRetried: runtime?.stranded.of(record)?.mayBeRetried,
+    hasLinkOutage: link !== undefined && link.state !== 'ACTIVE',
   }
+  const healthWith = (errors: readonly TaskFailure[]): MirrorHealth =>
+    mirrorHealth({ ...facts, conditions: [...conditions, ...taskConditions(record, live, errors)] })
   // While the link has an error, those of its tasks only repeat it. But a mirror can fetch again before that error ends.
-  const brief = link?.failure === undefined ? undefined : mirrorHealth({ ...facts, taskErrors: [] })
-  return brief && brief.level !== 'HEALTHY' ? brief : mirrorHealth(facts)
+  const brief = link?.failure === undefined ? undefined : healthWith([])
+  return brief && brief.level !== 'HEALTHY' ? brief : healthWith(runtime ? taskErrorsOf(context, record, runtime) : [])
+}
+
+function topicConditions(context: HealthParts, record: MirrorRecord, live: Live): Condition[] {
+  const { destination, chains } = context
+  const { state, topicId, mirrorTopic } = record
+  const chain = chains.of(record)
+  const link = live.runtime?.health
+  const waiting = pendingReason(record, live)
+  const refused = destination.fence?.releases.refused(topicId) ?? []
+  const { records: stranded = 0, mayBeRetried } = live.runtime?.stranded.of(record) ?? {}
+  const conditions = [
+    ...destination.conditions({ topicId, name: mirrorTopic, isStopped: state === 'STOPPED' }).map(withEffect),
+    ...condition('MIRROR_FAILED', state === 'FAILED' && failureOf(record)),
+    ...condition('TOMBSTONES_AT_RISK', tombstoneRisk(context, record, live)),
+    ...condition('MIRROR_LOOP', state === 'ACTIVE' && chain.isLoop && loopMessage(mirrorTopic, chain)),
+    ...condition(
+      'CONFIG_REFUSED',
+      refused.length > 0 && `${refusalText(refused, 'would stop with')}. ${REFUSAL_REMEDY}`,
+    ),
+    ...condition('NO_COORDINATOR', !context.coordinates() && NO_COORDINATOR),
+  ]
+  if (record.stopping !== undefined || state.startsWith('PENDING_'))
+    conditions.push({
+      code: 'IN_TRANSITION',
+      message: `the mirror is ${state}${waiting === null ? '' : `: ${waiting}`}`,
+    })
+  if (link && link.state !== 'ACTIVE')
+    conditions.push({
+      code: link.state === 'FAILED' ? 'LINK_FAILED' : 'SOURCE_UNAVAILABLE',
+      message: link.message ?? 'the source does not respond',
+    })
+  if (stranded > 0)
+    conditions.push({
+      code: 'STRANDED_RECORDS',
+      message:
+        `the old source has ${counted(stranded, 'record')} that this cluster lacks. ` +
+        `Move the remaining producers to this cluster, then copy the records${mayBeRetried ? `. ${RETRIED_RECORDS}` : ''}`,
+    })
+  return conditions
+}
+
+const withEffect = (found: Condition): Condition =>
+  found.code === 'LINK_STATE_BLOCKED'
+    ? { ...found, message: `mirror actions cannot be recorded: ${found.message}` }
+    : found
+
+function taskConditions({ startOffsets }: MirrorRecord, { topic }: Live, errors: readonly TaskFailure[]): Condition[] {
+  const [first] = errors
+  const failing = condition('TASK_FAILING', first && taskFailure(first.task, first.message))
+  const sourcePartitions = topic?.sourcePartitions ?? 0
+  if (sourcePartitions <= startOffsets.length) return failing
+  const cause = errors.find(({ task }) => task === 'PartitionSync')?.message
+  const message =
+    `the source topic has ${sourcePartitions} partitions, but the mirror has ${startOffsets.length}. ` +
+    (cause === undefined ? 'The link is adding the others' : `The link cannot add the others: ${cause}`)
+  return [{ code: 'PARTITIONS_MISSING', message }, ...failing]
 }
 
 const failureOf = ({ reason, failures: [first] }: MirrorRecord): string =>
@@ -78,7 +130,7 @@ export function pendingReason(
   return errors[0] === undefined ? (reason ?? null) : `waiting: ${errors[0].message}`
 }
 
-function taskErrorsOf(context: HealthParts, record: MirrorRecord, runtime: LinkRuntime): MirrorFacts['taskErrors'] {
+function taskErrorsOf(context: HealthParts, record: MirrorRecord, runtime: LinkRuntime): TaskFailure[] {
   return mirrorTasks.flatMap(name => {
     const task = runtime.task(name)
     if (!task?.errors.length || !task.isConfigured) return []

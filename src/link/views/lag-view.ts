@@ -2,11 +2,12 @@
  * Computes the lag of mirrors per partition, from this node's metrics where it leads and from the leader's reports
  * elsewhere.
  */
+
 import type { MirrorLagView } from '../api/engine-api.ts'
 import type { PartitionReport } from '../api/node-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
-import type { PartitionReplicas, RateLimit } from '../ports/index.ts'
+import { conditionOf, type PartitionReplicas, type RateLimit } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -55,7 +56,7 @@ function currentMetrics(
   const { nodes, destination } = context
   const { replication } = destination
   const { topicId } = record
-  const isStale = destination.staleReason?.() !== undefined
+  const isStale = conditionOf(destination, 'STALE_METADATA') !== undefined
   return record.startOffsets.map((_, partition) => {
     if (isStale || record.state === 'STOPPED') return { metrics: undefined, replicas: undefined }
     const replicas = replication?.replicasOf(topicId, partition)

@@ -1,13 +1,8 @@
 /** The health of a link: the worst of its mirrors, and of what affects no mirror in particular. Pure. */
+
+import { type HealthCode, healthLevels, healthReasons } from '../../core/health-reasons.ts'
 import type { LinkView } from '../api/engine-api.ts'
-import {
-  type HealthCode,
-  healthCodes,
-  healthLevels,
-  type LinkHealthReason,
-  type LinkHealthView,
-  type MirrorHealth,
-} from '../api/health-api.ts'
+import type { LinkHealthReason, LinkHealthView, MirrorHealth } from '../api/health-api.ts'
 import { bySeverity, taskFailure } from './mirror-health.ts'
 
 const MIRRORS_MAX = 5
@@ -30,7 +25,8 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
   const own = ownFinding(link)
   const empty = (code: HealthCode, message: string) => ({
     code,
-    level: healthCodes[code],
+    level: healthReasons[code].level,
+    summary: healthReasons[code].words,
     message,
     mirrorCount: 0,
     mirrors: [],

@@ -3,6 +3,7 @@
 import type { LinkState, LinkView } from '../api/engine-api.ts'
 import { listedTasks, type TaskName, taskRows } from '../api/task-rows.ts'
 import { forwardsProduce } from '../config/forwarding-configs.ts'
+import { conditionOf } from '../ports/index.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
@@ -16,7 +17,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const state = stateOf(context, link)
   const tasks = listedTasks.map(name => taskView(context, link, name))
   const { shown, ...metrics } = linkMetrics(context, mirrors)
-  const staleReason = context.destination.staleReason?.()
+  const staleReason = conditionOf(context.destination, 'STALE_METADATA')
   const leftover = leftoverBlocks(link.cutover, mirrors)
   const running = mirrors.filter(({ state, stopping }) => state !== 'STOPPED' && !stopping)
   const forwarded = forwardsProduce(link.configs) ? running.map(({ topicId }) => topicId) : []

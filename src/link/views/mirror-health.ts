@@ -1,18 +1,11 @@
 /** Decides the health of a mirror for REST, the CLI, the web UI, events, metrics and dry runs. Pure. */
 
 import { durationText } from '../../core/duration-text.ts'
+import { type Condition, type HealthCode, healthReasons } from '../../core/health-reasons.ts'
 import { listed } from '../../core/listed.ts'
-import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
-import { type HealthCode, type HealthReason, healthCodes, type MirrorHealth } from '../api/health-api.ts'
+import type { HealthReason, MirrorHealth } from '../api/health-api.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
-import {
-  type BrokerReplica,
-  type PartitionReplicas,
-  type RateLimit,
-  REFUSAL_REMEDY,
-  type RefusedConfig,
-  refusalText,
-} from '../ports/index.ts'
+import type { BrokerReplica, PartitionReplicas, RateLimit } from '../ports/index.ts'
 
 /** A mirror that keeps up with live traffic stays far below these, so its health does not flap. */
 const LAGGING_MS = 30_000
@@ -32,29 +25,12 @@ export interface MirrorFacts {
   readonly activity: 'following' | 'halted' | 'changing' | 'stopped'
   /** Index = partition. */
   readonly partitions: readonly PartitionFacts[]
-  /** Why this node's metadata may be outdated. */
-  readonly staleReason?: string | undefined
+  /** What holds for the topic or the cluster. A row's `appliesTo` decides whether this mirror shows it. */
+  readonly conditions: readonly Condition[]
   /** Only the link coordinator runs the tasks and receives the reports of other nodes. */
   readonly isCoordinator: boolean
-  /** Why the link state cannot be written. */
-  readonly stateBlocker?: string | undefined
-  /** Why the mirror has failed. */
-  readonly failure?: string | undefined
-  /** The pending state, and what it waits for. */
-  readonly transition?: string | undefined
-  /** Present while the link has failed or its source is unavailable. */
-  readonly linkOutage?: { readonly isFailed: boolean; readonly message: string } | undefined
-  readonly sourcePartitions?: number | undefined
-  readonly taskErrors: readonly { readonly task: string; readonly message: string }[]
-  readonly loop?: string | undefined
-  readonly tombstoneRisk?: string | undefined
-  readonly fillerWarning?: string | undefined
-  readonly searchWarning?: string | undefined
-  /** What the destination would refuse when the mirror stops. */
-  readonly refusedConfigs?: readonly RefusedConfig[] | undefined
-  readonly releaseBlocker?: string | undefined
-  readonly strandedRecords?: number | undefined
-  readonly mayBeRetried?: boolean | undefined
+  /** The link has failed, or its source is unavailable. */
+  readonly hasLinkOutage: boolean
 }
 
 type Finding = readonly [HealthCode, string]
@@ -62,14 +38,16 @@ type Finding = readonly [HealthCode, string]
 export function mirrorHealth(facts: MirrorFacts): MirrorHealth {
   const found = new Map<HealthCode, HealthReason & { partitions: number[] }>()
   const add = ([code, message]: Finding): number[] => {
-    const reason = found.get(code) ?? { code, level: healthCodes[code], message, partitions: [] }
+    const reason = found.get(code) ?? { code, level: healthReasons[code].level, message, partitions: [] }
     found.set(code, reason)
     return reason.partitions
   }
   // Everything else that this node knows may be outdated: it may not lead any more, and the mirror may have stopped.
-  if (facts.staleReason !== undefined) add(['STALE_METADATA', facts.staleReason])
+  const stale = facts.conditions.find(({ code }) => code === 'STALE_METADATA')
+  if (stale) add([stale.code, stale.message])
   else {
-    for (const finding of topicFindings(facts)) add(finding)
+    for (const { code, message, partitions = [] } of facts.conditions)
+      if (applies(code, facts.activity)) add([code, message]).push(...partitions)
     const missing = missingBrokers(facts)
     for (const [index, partition] of facts.activity === 'stopped' ? [] : facts.partitions.entries())
       for (const finding of partitionFindings(facts, partition, missing)) add(finding).push(index)
@@ -78,51 +56,15 @@ export function mirrorHealth(facts: MirrorFacts): MirrorHealth {
   return { level: reasons[0]?.level ?? (facts.activity === 'following' ? 'HEALTHY' : 'INACTIVE'), reasons }
 }
 
-const order: readonly string[] = Object.keys(healthCodes)
+const order: readonly string[] = Object.keys(healthReasons)
 export const bySeverity = (a: { code: HealthCode }, b: { code: HealthCode }): number =>
   order.indexOf(a.code) - order.indexOf(b.code)
 
 export const taskFailure = (task: string, message: string): string => `task ${task} is failing: ${message}`
 
-function* topicFindings(facts: MirrorFacts): Generator<Finding> {
-  const { activity, linkOutage, sourcePartitions = 0, strandedRecords = 0, partitions } = facts
-  if (strandedRecords > 0)
-    yield [
-      'STRANDED_RECORDS',
-      `the old source has ${counted(strandedRecords, 'record')} that this cluster lacks. ` +
-        'Move the remaining producers to this cluster, then copy the records' +
-        (facts.mayBeRetried ? `. ${RETRIED_RECORDS}` : ''),
-    ]
-  if (facts.searchWarning !== undefined) yield ['TIME_SEARCH_FAILS', facts.searchWarning]
-  if (activity === 'stopped') return
-  if (facts.failure !== undefined) yield ['MIRROR_FAILED', facts.failure]
-  if (facts.transition !== undefined) yield ['IN_TRANSITION', facts.transition]
-  if (facts.tombstoneRisk !== undefined) yield ['TOMBSTONES_AT_RISK', facts.tombstoneRisk]
-  if (facts.fillerWarning !== undefined) yield ['VISIBLE_FILLERS', facts.fillerWarning]
-  if (facts.refusedConfigs?.length)
-    yield ['CONFIG_REFUSED', `${refusalText(facts.refusedConfigs, 'would stop with')}. ${REFUSAL_REMEDY}`]
-  if (facts.releaseBlocker !== undefined) yield ['FENCE_NOT_REMOVABLE', facts.releaseBlocker]
-  if (facts.stateBlocker !== undefined)
-    yield ['LINK_STATE_BLOCKED', `mirror actions cannot be recorded: ${facts.stateBlocker}`]
-  if (!facts.isCoordinator)
-    yield [
-      'NO_COORDINATOR',
-      'no link coordinator has taken over, so syncs and mirror actions do not run. ' +
-        'Check the nodes with "lockstep node list"',
-    ]
-  if (activity !== 'following') return
-  if (linkOutage) yield [linkOutage.isFailed ? 'LINK_FAILED' : 'SOURCE_UNAVAILABLE', linkOutage.message]
-  if (facts.loop !== undefined) yield ['MIRROR_LOOP', facts.loop]
-  const [taskError] = facts.taskErrors
-  if (sourcePartitions > partitions.length) {
-    const cause = facts.taskErrors.find(({ task }) => task === 'PartitionSync')?.message
-    yield [
-      'PARTITIONS_MISSING',
-      `the source topic has ${sourcePartitions} partitions, but the mirror has ${partitions.length}. ` +
-        (cause === undefined ? 'The link is adding the others' : `The link cannot add the others: ${cause}`),
-    ]
-  }
-  if (taskError) yield ['TASK_FAILING', taskFailure(taskError.task, taskError.message)]
+function applies(code: HealthCode, activity: MirrorFacts['activity']): boolean {
+  const { appliesTo } = healthReasons[code]
+  return appliesTo === 'any' || (appliesTo === 'unstopped' ? activity !== 'stopped' : activity === 'following')
 }
 
 /** One reason stands for many partitions, so its remedy names the brokers that any of them lacks. */
@@ -227,7 +169,7 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
   // The leader keeps the last Kafka brokers in the ISR, so the metadata does not show that they have stopped fetching.
   if (commitBlocker !== undefined && reasonKind !== 'min-isr') return yield ['NOT_REPLICATED', commitBlocker]
   // The lag is then an effect, and its remedies would mislead.
-  if (reason !== null || mirror.linkOutage) return
+  if (reason !== null || mirror.hasLinkOutage) return
   const lagRemedy = report.limitedBy ? limitRemedies[report.limitedBy] : otherLagRemedy
   if (inSync && unreplicatedMs >= UNREPLICATED_MS)
     yield [
@@ -263,4 +205,4 @@ function named(kind: string, ids: readonly number[], conjunction: 'and' | 'or' =
   return `${kind}${conjunction === 'and' ? 's' : ''} ${ids.slice(0, -1).join(', ')} ${conjunction} ${ids.at(-1)}`
 }
 
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`

@@ -1,5 +1,6 @@
 /** Describes mirror topics for REST, from their records and a snapshot of their metrics. */
 
+import { healthReasons } from '../../core/health-reasons.ts'
 import { mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { coded, warned } from '../../core/warnings.ts'
@@ -11,7 +12,7 @@ import type {
   MirrorView,
   ReversalView,
 } from '../api/engine-api.ts'
-import type { HealthCode } from '../api/health-api.ts'
+import { conditionOf } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import { NO_TAKEOVER, supportsAction } from '../state/abilities.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -42,7 +43,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
   const lags = lagViews(context, record)
   const firstFailure = record.failures[0]
   const traffic = produceTraffic(context, record, live)
-  const fenceWarning = record.state === 'STOPPED' ? undefined : context.destination.fenceWarning?.(record.mirrorTopic)
+  const fenceWarning = record.state === 'STOPPED' ? undefined : context.destination.fence?.weakness(record.mirrorTopic)
   return {
     ...shownMirror(context, record, live),
     sourceTopicName: record.sourceTopic,
@@ -130,7 +131,7 @@ export function withHealth(context: ViewParts, linkName: string, row: AlterMirro
     return warned({ ...row, health }, coded('ACTION_PENDING', cutover))
   }
   // A topic that is to be restored has no health yet.
-  const blocker = context.destination.stateBlocker?.()
+  const blocker = conditionOf(context.destination, 'LINK_STATE_BLOCKED')
   return warned(row, coded('ACTION_PENDING', blocker && `The action cannot be recorded: ${blocker}.`))
 }
 
@@ -210,20 +211,6 @@ function statusOf(record: MirrorRecord, { runtime, partitions }: Live): MirrorSt
   return runtime.health.state === 'UNAVAILABLE' || silent ? 'SOURCE_UNAVAILABLE' : record.state
 }
 
-/** With these the mirror still follows its source. They appear in its health, but not in `reason`. */
-const advisories: ReadonlySet<HealthCode> = new Set([
-  'NO_COORDINATOR',
-  'LAG_UNKNOWN',
-  'LINK_STATE_BLOCKED',
-  'BROKER_OUT_OF_SYNC',
-  'TOMBSTONES_AT_RISK',
-  'CONFIG_REFUSED',
-  'FENCE_NOT_REMOVABLE',
-  'TASK_FAILING',
-  'LAGGING',
-  'NOT_CAUGHT_UP',
-])
-
 /** The released field `reason`: why the mirror is in its state, or what keeps an active one from mirroring. */
 function reasonOf(
   { desired }: ViewParts,
@@ -234,7 +221,7 @@ function reasonOf(
   const isActive = record.state === 'ACTIVE' && record.stopping === undefined
   const ofLink = status === 'ACTIVE' ? undefined : live.runtime?.health.message
   const cause = isActive
-    ? (ofLink ?? reasons.find(({ code }) => !advisories.has(code))?.message)
+    ? (ofLink ?? reasons.find(({ code }) => !healthReasons[code].isAdvisory)?.message)
     : pendingReason(record, live)
   const risk = reasons.find(({ code }) => code === 'TOMBSTONES_AT_RISK')?.message
   const notice = isInRetryWindow(record) && retryWindowNotice(desired, record.linkId, [record.mirrorTopic])

@@ -1,4 +1,5 @@
 /** Wires a node in client mode: a Kafka client, the group of nodes, the link engine and REST. It uses no disk. */
+
 import { hostname } from 'node:os'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { systemClock } from '../../core/clock.ts'
@@ -7,6 +8,7 @@ import { systemRandom } from '../../core/random.ts'
 import { nodeIdOf } from '../../destination/client/members/assignment.ts'
 import { clientInboxTopicName, clientStateTopicName } from '../../destination/client/members/names.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
+import { conditionOf } from '../../link/ports/index.ts'
 import { emptyImage } from '../../metadata/metadata-image.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
@@ -98,8 +100,8 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
     membership,
     engine,
     mirrorTopics,
-    staleReason: () => destination.staleReason?.(),
-    stateBlocker: () => destination.stateBlocker?.(),
+    staleReason: () => conditionOf(destination, 'STALE_METADATA'),
+    stateBlocker: () => conditionOf(destination, 'LINK_STATE_BLOCKED'),
   }
   const writeGate = linkWriteGate((topicId, topic) => engine.writeStatus(topicId, topic), {
     producedTo: new Set(),

@@ -17,6 +17,7 @@ import { BrokerSegments } from '../../destination/joined/broker-segments.ts'
 import { fenceConfigs, isLedBehindFence } from '../../destination/joined/fence-values.ts'
 import { joinedView } from '../../destination/joined/joined-view.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
+import { conditionOf } from '../../link/ports/index.ts'
 import { inCallingThread } from '../../log/calling-thread.ts'
 import { loadMetaProperties } from '../../log/meta-properties.ts'
 import { nodeFileSystem } from '../../log/node-file-system.ts'
@@ -235,7 +236,7 @@ async function serveClients({ settings, environment, startup }: Start, of: Clust
     route: topicId => engine.forwarding.route(topicId),
     keyInRetryWindow: topicId => engine.forwarding.keyInRetryWindow(topicId),
     leaders: {
-      isCutOff: () => of.destination.staleReason() !== undefined,
+      isCutOff: () => conditionOf(of.destination, 'STALE_METADATA') !== undefined,
       isLedBehindFence: (topicId, partition) => isLedBehindFence(controller.image, topicId as Uuid, partition),
     },
   }
@@ -299,7 +300,11 @@ async function serveRest(
   const plain = restPorts({
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
     brokerConfigs: of.brokerConfigs,
-    placement: joinedPlacement({ controller, ...of.placement, staleReason: () => of.destination.staleReason() }),
+    placement: joinedPlacement({
+      controller,
+      ...of.placement,
+      staleReason: () => conditionOf(of.destination, 'STALE_METADATA'),
+    }),
     ...{ brokerId: nodeId, file, controller, writeGate, replicas, groups, hasAuthorizer, version, advertisedUrl },
     health,
     unregister: node => unregisterNode(controller, node),

@@ -150,10 +150,11 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
     stranded_mirror_count: link.strandedMirrors,
     category_counts: link.categoryCounts.map(({ category, count }) => ({ state_category: category, count })),
     health: link.health.level,
-    health_reasons: link.health.reasons.map(({ code, level: health, message, mirrorCount, mirrors }) => ({
+    health_reasons: link.health.reasons.map(({ code, level: health, message, summary, mirrorCount, mirrors }) => ({
       code,
       health,
       message,
+      summary,
       mirror_count: mirrorCount,
       mirrors: mirrors.map(mirror => ({ mirror_topic_name: mirror.topic, message: mirror.message })),
     })),

@@ -20,6 +20,7 @@ export type HealthReason = Static<typeof HealthReason>
 
 const LinkHealthReason = Type.Object({
   ...reasonFields,
+  summary: Type.Optional(Type.String({ description: 'A few words that complete "3 mirrors ..."' })),
   mirror_count: Type.Integer(),
   /** Up to five of the affected mirrors. */
   mirrors: Type.Array(Type.Object({ mirror_topic_name: Type.String(), message: Type.String() })),

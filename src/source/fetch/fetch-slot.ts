@@ -260,7 +260,7 @@ export class FetchSlot {
     if (nowMs + waitMs - this.#throttledSinceMs < LONG_THROTTLE_MS) return
     for (const partition of this.members) {
       partition.awaitsResponse = true
-      partition.sink.onThrottled?.(nowMs)
+      partition.sink.onThrottled(nowMs)
     }
   }
 

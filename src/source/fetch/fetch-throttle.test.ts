@@ -116,7 +116,7 @@ test('a throttled source is read at its rate, every partition alike, and at once
   const each = sinks.map(sink => sink.received.length)
   assert.ok(Math.max(...each) <= 2 * Math.min(...each), each.join())
   assert.ok(source.fetcher.heldBackMs > 1000)
-  assert.equal(source.fetcher.bindingLimit?.('orders', 0), 'LINK_RATE_LIMIT')
+  assert.equal(source.fetcher.bindingLimit('orders', 0), 'LINK_RATE_LIMIT')
   source.fetcher.limitRate(undefined)
   const freedMs = clock.monotonicMs()
   await until(() => received() === 8000, 'the rest')

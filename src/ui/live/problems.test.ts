@@ -1,6 +1,8 @@
 /** What an operator is told first. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { type HealthCode, healthReasons } from '../../core/health-reasons.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { linkStatus, problemsOf } from './problems.ts'
 import { remoteClusters } from './remote-clusters.ts'
@@ -19,7 +21,7 @@ const failing = (name: string) => ({
 })
 
 const reason = (code: string, health: string, topics: readonly string[], message = 'why') => ({
-  ...{ code, health, message, mirror_count: topics.length },
+  ...{ code, health, message, mirror_count: topics.length, summary: healthReasons[code as HealthCode]?.words },
   mirrors: topics.map(topic => ({ mirror_topic_name: topic, message })),
 })
 

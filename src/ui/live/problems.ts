@@ -25,42 +25,6 @@ export interface Problem {
   readonly moreMirrors?: number
 }
 
-/**
- * Completes "3 mirrors …". The node decides what is a problem and its severity. An unknown cause shows its code.
- */
-const WORDS: Readonly<Record<string, string>> = {
-  MIRROR_FAILED: 'failed',
-  WITHOUT_LEADER: 'offline',
-  LED_BY_KAFKA: 'led by a Kafka broker',
-  SOURCE_UNAVAILABLE: 'cannot reach the source',
-  NO_BROKER_IN_SYNC: 'without an in-sync Kafka broker',
-  NOT_REPLICATED: 'not replicated to the Kafka brokers',
-  UNDER_MIN_ISR: 'below min.insync.replicas',
-  PARTITION_BLOCKED: 'blocked',
-  PARTITIONS_MISSING: 'with missing partitions',
-  MIRROR_LOOP: 'in a loop',
-  STRANDED_RECORDS: 'with stranded records',
-  FORWARDING_REFUSED: 'cannot forward records',
-  STALE_METADATA: 'of unknown health',
-  NODE_UNREACHABLE: 'on a node that does not respond',
-  NO_COORDINATOR: 'without a link coordinator',
-  LAG_UNKNOWN: 'with unknown lag',
-  LINK_STATE_BLOCKED: 'cannot change state',
-  IN_TRANSITION: 'changing state',
-  AUDITING: 'being compared with the source',
-  BROKERS_BEHIND: 'replicated slowly',
-  BROKER_OUT_OF_SYNC: 'under-replicated',
-  TOMBSTONES_AT_RISK: 'with tombstones at risk',
-  VISIBLE_FILLERS: 'with visible fillers',
-  TIME_SEARCH_FAILS: 'with failing searches by time',
-  RETENTION_REFUSED: 'with stopped retention',
-  CONFIG_REFUSED: 'with a refused config',
-  FENCE_NOT_REMOVABLE: 'with a fence that cannot be removed',
-  TASK_FAILING: 'with a failing task',
-  LAGGING: 'lagging',
-  NOT_CAUGHT_UP: 'catching up',
-}
-
 /** The tabs that explain a cause. The others are a filter of the link's mirrors. */
 const TABS: Readonly<Record<string, string>> = {
   TASK_FAILING: '/tasks',
@@ -134,7 +98,7 @@ function problemOf(link: LinkData, reason: LinkHealthReason): Problem {
     }
   const href = common.href + (TABS[code] ?? `?status=${code}`)
   if (count === 0) return { ...common, href, title: `Link "${name}": ${statusWords(code)}`, detail: message }
-  const title = `Link "${name}": ${counted(count, 'mirror')} ${WORDS[code] ?? statusWords(code)}`
+  const title = `Link "${name}": ${counted(count, 'mirror')} ${reason.summary ?? statusWords(code)}`
   // A cause that all share is stated once.
   const isShared = count > 1 && reason.mirrors.every(mirror => mirror.message === reason.mirrors[0]?.message)
   if (isShared) return { ...common, href, title, detail: message }

@@ -52,6 +52,7 @@ function startReading(t: TestContext) {
   let lastMs: number | undefined
   const sink: FetchSink = {
     topicId: undefined,
+    onThrottled() {},
     position: () => ({ offset: seen.offset, lastSourceEpoch: seen.offset === 0 ? undefined : 0 }),
     async onBatches({ records: batches }) {
       for (const { baseOffset, lastOffset } of batchesIn(batches)) {

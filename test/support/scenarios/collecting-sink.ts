@@ -36,6 +36,8 @@ export class CollectingSink implements FetchSink {
     }
   }
 
+  onThrottled(): void {}
+
   position(): FetchPosition {
     return { offset: this.offset, lastSourceEpoch: this.#lastEpoch }
   }

@@ -271,6 +271,8 @@ class SimulatedSourceCluster implements SourceCluster {
       await this.#fetches.get(`${topic}-${partition}`)?.stop()
     },
     limitRate: () => {},
+    waitsForLine: () => false,
+    bindingLimit: () => undefined,
     heldBackMs: 0,
   }
 

@@ -99,6 +99,9 @@ export class SharedStateLog extends SimulatedStateLog {
       get position() {
         return log.position
       },
+      handOver: async () => false,
+      propose: (records, refusal) => this.propose(records, refusal),
+      onProposal: listener => this.onProposal(listener),
       vacancy: undefined,
       // Longer than an effect takes on the worst of disks.
       lateRequestsMs: 1000,

@@ -26,7 +26,13 @@ function failNext(fixture: MirrorFixture, api: string, fault: Fault): Promise<vo
   return fixture.until(() => isDone, 1)
 }
 
-const idleSupervisor = { compareTail: async () => undefined, sourceTimestampAt: async () => -1, fail: () => {} }
+const idleSupervisor = {
+  attach() {},
+  setWaiting() {},
+  compareTail: async () => undefined,
+  sourceTimestampAt: async () => -1,
+  fail: () => {},
+}
 
 const countOf = (fixture: MirrorFixture, api: string) => fixture.kafka.requests.filter(name => name === api).length
 
@@ -116,6 +122,25 @@ test('a delayed batch is not appended twice, although the producer expires', asy
   fixture.assertExact()
 })
 
+test('a log that takes long to confirm its end tells its supervisor until it has', async () => {
+  const { fixture, node, clock } = await mirrored('o')
+  fixture.produce('o')
+  await failNext(fixture, 'Produce', { kind: 'delay', ms: 2000 })
+  node.mirroring.abort()
+  await clock.advance(2500)
+  const reports: boolean[] = []
+  const setWaiting = (isWaiting: boolean) => void reports.push(isWaiting)
+  const released = Promise.withResolvers<undefined>()
+  const compareTail = () => released.promise
+  node.logs[0]?.supervise({ ...idleSupervisor, setWaiting, compareTail, signal: AbortSignal.any([]) })
+  const reclaimed = node.logs[0]?.reclaim()
+  await clock.advance(10_000)
+  assert.deepEqual(reports, [true])
+  released.resolve(undefined)
+  await fixture.result(reclaimed ?? Promise.resolve())
+  assert.deepEqual(reports, [true, false])
+})
+
 // The node read the log end during the wait, the request arrived while the mirror was paused, and the resumed mirror
 // wrote from the old position.
 for (const [api, pattern] of [
@@ -128,9 +153,9 @@ for (const [api, pattern] of [
     await failNext(fixture, api, { kind: 'delay', ms: 2000 })
     node.mirroring.abort()
     await clock.advance(500)
-    node.logs[0]?.supervise?.({ ...idleSupervisor, signal: AbortSignal.any([]) })
+    node.logs[0]?.supervise({ ...idleSupervisor, signal: AbortSignal.any([]) })
     await fixture.result(node.logs[0]?.reclaim() ?? Promise.resolve())
-    node.logs[0]?.supervise?.({ ...idleSupervisor, signal: AbortSignal.abort() })
+    node.logs[0]?.supervise({ ...idleSupervisor, signal: AbortSignal.abort() })
     await clock.advance(2 * REQUEST_TIMEOUT_MS)
     log.expireProducers(clock.nowMs() - EXPIRATION_MS)
     fixture.resume(node)

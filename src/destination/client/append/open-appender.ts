@@ -89,6 +89,8 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     isolation: 'read_committed',
     comparison: 'record',
     tracksLeaderEpochs: false,
+    receivesProduce: false,
+    truncationRefusal: async () => 'a client cannot truncate a log',
     open: async (topicId, partition) => await refreshed(writerOf(topicId, partition)),
     openForReading: (topicId, partition) => refreshed(new ReplicatedLog(new LeaderLog(topicId, partition, options))),
     async finish(topicId, partition, how) {

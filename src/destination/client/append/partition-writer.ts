@@ -48,6 +48,8 @@ const BATCH_BYTES_DEFAULT = 1_048_588
 const SMALL_BATCHES_MIN = 32
 /** How long a marker that holds the log start offset back is not checked again. */
 const HELD_BACK_MS = 30_000
+/** Longer than the wait for the lease of a lost node. */
+const SLOW_RECLAIM_MS = 10_000
 /** Markers are much slower than fillers, so a mirror that skipped more with them would be overtaken again. */
 const SKIPPED_MARKERS_MAX = 100_000
 const GZIP_FALLBACK = "the destination refuses the source's compression type, so batches are recompressed with gzip"
@@ -105,10 +107,15 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   supervise(supervisor: LogSupervisor): void {
     this.#supervisor = supervisor
+    // The metrics show the progress of `startAt`.
+    supervisor.attach()
   }
 
   async reclaim(): Promise<void> {
-    await this.#supervised(supervisor => this.#prepare(supervisor))
+    // The end is read over the network. Nothing is fetched meanwhile, so the lag would stay at 0.
+    const slow = this.#options.clock.after(SLOW_RECLAIM_MS, () => this.#supervisor?.setWaiting(true))
+    await this.#supervised(supervisor => this.#prepare(supervisor)).finally(() => slow.cancel())
+    this.#supervisor?.setWaiting(false)
   }
 
   startAt(offset: number): Promise<MirrorLogState> {

@@ -1,7 +1,9 @@
 /** What the polled cache shows while brokers lag, refuse or lose responses, and what it costs. */
+
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '../../../core/clock.ts'
+import { conditionOf } from '../../../link/ports/index.ts'
 import { ConnectionError } from '../../../network/connection-error.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
@@ -165,9 +167,9 @@ test('the cache reports that it is outdated until a poll succeeds', async t => {
   const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs }
   const destination = await (await ClientBench.start(t)).open({ clock })
   skippedMs = 61_000
-  ok(destination.staleReason?.()?.includes('for 61 s'))
+  ok(conditionOf(destination, 'STALE_METADATA')?.includes('for 61 s'))
   await destination.poll()
-  equal(destination.staleReason?.(), undefined)
+  equal(conditionOf(destination, 'STALE_METADATA'), undefined)
 })
 
 test('the number of requests does not grow with the topics', async t => {

@@ -22,7 +22,7 @@ const allBut = (operation: number): number => 0xffff & ~(1 << operation)
 test('the dry run of a mirror names a missing permission on its topic', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()
-  const warnings = () => destination.previewMirror?.({ topic: 'orders', configs: new Map(), source: undefined })
+  const warnings = () => destination.previewMirror({ topic: 'orders', configs: new Map(), source: undefined })
   deepEqual(await warnings(), [])
   reportOnTopics(bench, OPERATIONS_OMITTED)
   deepEqual(await warnings(), [])

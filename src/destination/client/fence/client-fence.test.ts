@@ -26,7 +26,7 @@ const overridesOf = ({ node }: ClientBench, name: string): Record<string, string
   Object.fromEntries(configOverrides(node.controller.image, { type: ConfigResourceType.TOPIC, name }))
 
 const warningsOf = async (destination: ClientDestination, topic: string): Promise<string> =>
-  String(await destination.previewMirror?.({ topic, configs: new Map(), source: undefined }))
+  String(await destination.previewMirror({ topic, configs: new Map(), source: undefined }))
 
 test('a mirror overrides the configs that would change its records, until its release', async t => {
   const bench = await ClientBench.start(t)
@@ -49,7 +49,7 @@ test('a mirror overrides the configs that would change its records, until its re
   })
   deepEqual(await release(destination, topicId, intended), [])
   deepEqual(await destination.fence?.restore(topicId), [])
-  await destination.fence?.follow?.(topicId, new Map())
+  await destination.fence?.follow(topicId, new Map())
   deepEqual(overridesOf(bench, 'orders'), { ...intended, 'segment.ms': '5000' })
 })
 
@@ -59,7 +59,7 @@ test('the policy follows the source unless a record has no key, and the size lim
   const topicId = await createMirror(destination, 'orders', { 'max.message.bytes': '2000' })
   const follow = async (policy: string, limit: string) => {
     const intended = new Map(Object.entries({ 'cleanup.policy': policy, 'max.message.bytes': limit }))
-    await destination.fence?.follow?.(topicId, intended)
+    await destination.fence?.follow(topicId, intended)
     return [...intended.keys()].map(key => overridesOf(bench, 'orders')[key])
   }
   deepEqual(await follow('compact', '1000'), ['compact,delete', '1050576'])
@@ -207,7 +207,7 @@ test("a refresh shows an operator's new ACL before the next poll, and the fence 
   const disturbed: Uuid[] = []
   destination.fence?.onDisturbed(topicIds => disturbed.push(...topicIds))
   await bench.node.controller.acls.createAcls([allow('late', '*')])
-  await destination.refreshAcls?.()
+  await destination.refreshAcls()
   match(JSON.stringify(destination.acls()), /User:late/)
   deepEqual(disturbed, [topicId])
 })

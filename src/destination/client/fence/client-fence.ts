@@ -52,6 +52,20 @@ export class ClientFence implements ExternalFence, FenceAdmin {
     return []
   }
 
+  isRemovable(topic: string): boolean {
+    return this.#cache.facts.mayAlterAcls || this.deniedWriters(topic).length === 0
+  }
+
+  /** A fence that cannot be removed is still in place. */
+  weakness(topic: string): string | undefined {
+    const cause = this.isRemovable(topic) ? this.acls.weakness(topic) : undefined
+    return cause && `Clients can write to "${topic}", because ${cause}. A foreign write fails the mirror.`
+  }
+
+  async change(): Promise<void> {
+    throw new Error('client mode has only one kind of fence')
+  }
+
   deniedWriters(topic: string): readonly string[] {
     return this.acls.deniedWriters(topic)
   }

@@ -65,15 +65,15 @@ test('a size limit above the cap is predicted, and the release keeps the cap', a
   refuse(capped)
   const topicId = await createMirror(destination, 'orders')
   const intended = { 'max.message.bytes': '10485760', 'retention.ms': '1000' }
-  await destination.fence?.follow?.(topicId, mapOf(intended))
+  await destination.fence?.follow(topicId, mapOf(intended))
   const refused = [
     { key: 'max.message.bytes', wanted: '10485760', kept: '8388608', reason: 'no such max.message.bytes' },
   ]
-  deepEqual(await destination.fence?.releases?.check(topicId, mapOf(intended)), { refused, blocker: undefined })
+  deepEqual(await destination.fence?.releases.check(topicId, mapOf(intended)), { refused, blocker: undefined })
   equal(overrides()['retention.ms'], '-1')
   bench.sent.length = 0
-  await destination.fence?.follow?.(topicId, mapOf(intended))
-  await destination.fence?.releases?.check(topicId, mapOf(intended))
+  await destination.fence?.follow(topicId, mapOf(intended))
+  await destination.fence?.releases.check(topicId, mapOf(intended))
   ok(!bench.sent.includes(IncrementalAlterConfigsApi.key))
   deepEqual(await release(destination, topicId, intended), [
     'the destination refuses max.message.bytes=10485760 (no such max.message.bytes), so the topic keeps ' +
@@ -103,8 +103,8 @@ test('the policy goes from delete to compact,delete through compact, while mirro
     const { destination, overrides, refuse } = await start(t)
     refuse(noDirectStep)
     const topicId = await createMirror(destination, 'orders')
-    deepEqual((await destination.fence?.releases?.check(topicId, mapOf(intended)))?.refused, [])
-    if (step === 'follow') await destination.fence?.follow?.(topicId, mapOf(intended))
+    deepEqual((await destination.fence?.releases.check(topicId, mapOf(intended)))?.refused, [])
+    if (step === 'follow') await destination.fence?.follow(topicId, mapOf(intended))
     else deepEqual(await release(destination, topicId, intended), [])
     equal(overrides()['cleanup.policy'], 'compact,delete')
   }
@@ -114,7 +114,7 @@ test('a mirror whose policy cannot become compact,delete keeps delete, and repor
   const { destination, overrides, refuse } = await start(t)
   const topicId = await createMirror(destination, 'orders')
   refuse((_, value) => value === 'compact,delete')
-  await rejects(async () => destination.fence?.follow?.(topicId, mapOf({ 'cleanup.policy': 'compact' })), /refuses/)
+  await rejects(async () => destination.fence?.follow(topicId, mapOf({ 'cleanup.policy': 'compact' })), /refuses/)
   equal(overrides()['cleanup.policy'], 'delete')
 })
 

@@ -1,6 +1,8 @@
 /** The fence and ACL sync on clusters that allow access without an ACL, or that refuse to change ACLs. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { ZERO_UUID } from '../../../core/uuid.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
 import { AclPattern, ALL_OPERATIONS } from '../../../metadata/acl.ts'
 import { type AclAction, AclOperation, AclResource } from '../../../metadata/authorizer.ts'
@@ -34,10 +36,14 @@ async function start(t: TestContext, options: Partial<ClientDestinationOptions> 
   return { bench, open, may, destination: await open() }
 }
 
-const withdraw = (destination: ClientDestination) => destination.fence?.withdraw?.(() => false)
+const releaseBlocker = (destination: ClientDestination) =>
+  destination
+    .conditions({ topicId: ZERO_UUID, name: 'orders', isStopped: false })
+    .find(({ code }) => code === 'FENCE_NOT_REMOVABLE')?.message
+const withdraw = (destination: ClientDestination) => destination.fence?.withdraw(() => false)
 
 const previewOf = async (destination: ClientDestination): Promise<string> =>
-  String(await destination.previewMirror?.({ topic: 'orders', configs: new Map(), source: undefined }))
+  String(await destination.previewMirror({ topic: 'orders', configs: new Map(), source: undefined }))
 
 /** Makes the controller refuse a command, and returns the working one. */
 function refuse(t: TestContext, { node }: ClientBench, command: 'createAcls' | 'deleteAcls') {
@@ -57,9 +63,9 @@ test('a mirror without ACLs is read-only until its release, which leaves none', 
     [may('app', 'WRITE', 'orders'), may('app', 'READ', 'orders'), may('app', 'DELETE', 'orders')],
     [false, true, true],
   )
-  deepEqual([may('link', 'WRITE', 'orders'), destination.fenceWarning?.('orders')], [true, undefined])
+  deepEqual([may('link', 'WRITE', 'orders'), destination.fence?.weakness('orders')], [true, undefined])
   deepEqual(destination.acls(), { kind: 'acls', acls: [], allowsIfNoAcl: true })
-  deepEqual(destination.fence?.deniedWriters?.('orders'), ['ALLOW User:link', 'ALLOW User:*'])
+  deepEqual(destination.fence?.deniedWriters('orders'), ['ALLOW User:link', 'ALLOW User:*'])
   await release(await open(), topicId)
   deepEqual(bench.acls(), [])
 })
@@ -82,7 +88,7 @@ test('synced ACLs close a mirror and a group to everyone but the nodes, until th
   const successor = await open()
   // The second release is that of a stop that was interrupted before STOPPED.
   for (const id of [topicId, later, topicId]) await release(successor, id)
-  await successor.fence?.withdraw?.(topic => topic === 'orders')
+  await successor.fence?.withdraw(topic => topic === 'orders')
   deepEqual([may('link', 'READ', 'orders'), may('link', 'READ', 'orders-2')], [true, false])
   await withdraw(successor)
   deepEqual(new Set(bench.acls()), new Set(synced))
@@ -130,7 +136,7 @@ test('a synced ACL that equals an entry of the fence outlasts it, and its deleti
 test('nodes that do not know their principal warn, and create no first ACL', async t => {
   const { bench, destination } = await start(t, { principal: 'User:mistaken' })
   await createMirror(destination, 'orders')
-  match(String(destination.fenceWarning?.('orders')), /allow\.everyone.*Set destination\.principal/)
+  match(String(destination.fence?.weakness('orders')), /allow\.everyone.*Set destination\.principal/)
   const harmless = allow(topicPattern('other'), 'User:app', READ)
   const closing = [topicPattern('orders'), on('GROUP', 'billing')].map(pattern => allow(pattern, 'User:app', READ))
   const refused = await destination.createAcls([harmless, ...closing])
@@ -145,7 +151,7 @@ test('a super user opens no mirror to readers, unless the operator has stated th
   const told = await bench.open({ allowsIfNoAcl: true })
   await createMirror(told, 'more')
   deepEqual(
-    [may('app', 'WRITE', 'more'), may('app', 'READ', 'more'), told.fenceWarning?.('more')],
+    [may('app', 'WRITE', 'more'), may('app', 'READ', 'more'), told.fence?.weakness('more')],
     [false, true, undefined],
   )
 })
@@ -160,7 +166,7 @@ test('a cluster that denies access without an ACL gets no probe and no grant', a
   await bench.node.controller.acls.createAcls(patterns.map(pattern => allow(pattern, 'User:link', ALL_OPERATIONS)))
   const destination = await bench.open({ allowsIfNoAcl: undefined })
   await createMirror(destination, 'orders')
-  deepEqual([bench.sent.includes(CreateAclsApi.key), destination.fenceWarning?.('orders')], [false, undefined])
+  deepEqual([bench.sent.includes(CreateAclsApi.key), destination.fence?.weakness('orders')], [false, undefined])
 })
 
 test('prefixed ACLs that cover the name of the probe do not make an open cluster look closed', async t => {
@@ -226,9 +232,9 @@ test("one mirror's refused DeleteAcls does not hold up the release of another", 
 test('nodes that have lost ALTER on the cluster report that no stop can finish', async t => {
   const { bench, destination, open } = await start(t)
   await createMirror(destination, 'orders')
-  equal(destination.releaseBlocker?.('orders'), undefined)
+  equal(releaseBlocker(destination), undefined)
   await bench.node.controller.acls.createAcls([allow(on('CLUSTER', 'kafka-cluster'), 'User:app', WRITE)])
   const successor = await open()
-  match(successor.releaseBlocker?.('orders') ?? '', /fence cannot be removed, because .* lacks ALTER on the cluster/)
-  equal(successor.fenceWarning?.('orders'), undefined)
+  match(releaseBlocker(successor) ?? '', /fence cannot be removed, because .* lacks ALTER on the cluster/)
+  equal(successor.fence?.weakness('orders'), undefined)
 })

@@ -300,12 +300,12 @@ test("the coordinator's engine decides on proposals, and knows the sender's part
   const { bench, first, second } = await twoNodes(t)
   const replayed = await replayedBy(bench, second)
   const proposals: StateProposal[] = []
-  first.stateLog.onProposal?.(proposal => {
+  first.stateLog.leadership.onProposal(proposal => {
     proposals.push(proposal)
     ok(proposal.isCurrent())
     return first.stateLog.append(proposal.records)
   })
-  await bench.settled(Promise.resolve(second.stateLog.propose?.([record('epoch')], () => undefined)))
+  await bench.settled(second.stateLog.leadership.propose([record('epoch')], () => undefined))
   deepEqual(replayed, ['epoch'])
   deepEqual(
     partitions.filter(one => proposals[0]?.leads(topicId, one)),

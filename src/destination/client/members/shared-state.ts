@@ -85,11 +85,6 @@ export class SharedState {
         replica.subscribe(onRecords)
       },
       append: records => this.#append(records),
-      propose: (records, refusal) =>
-        this.#proposals.propose(records, replica.position, () => refusal(this.#ownedBy(group.nodeId))),
-      onProposal: listener => {
-        this.#onProposal = listener
-      },
       // The store outlives the engine, because writers use it while they drain.
       close: async () => {
         this.#onProposal = undefined
@@ -113,6 +108,13 @@ export class SharedState {
     const { group, replica } = this.#options
     const vacancy = () => this.#vacancy()
     return {
+      propose: (records, refusal) =>
+        this.#proposals.propose(records, replica.position, () => refusal(this.#ownedBy(group.nodeId))),
+      onProposal: listener => {
+        this.#onProposal = listener
+      },
+      // The leader of the group of nodes chooses the coordinator.
+      handOver: async () => false,
       get term() {
         return group.mandate?.term
       },

@@ -71,7 +71,7 @@ test('an interruption ends a fill up to the start offset, and the next node comp
   bench.interceptions.set(ProduceApi.key, () => filling.resolve())
   const results = slow.finishCalls.serve([fill])
   await filling.promise
-  slow.handOver.interrupt?.()
+  slow.handOver.interrupt()
   deepEqual(await results, [{ kind: 'unfinished', reason: 'this node is stopping' }])
   const [next] = await (await bench.open()).finishCalls.serve([fill])
   equal(next?.kind === 'finished' ? next.log.endOffset : next?.reason, 1000)
@@ -91,9 +91,9 @@ test('all fillers block a promote, tombstones refuse a failover, and a fill ends
     fence: { release: unused },
     releaseFault: async () => undefined,
   })
-  equal(await handOver.refusal?.(ZERO_UUID), undefined)
+  equal(await handOver.refusal(ZERO_UUID), undefined)
   fillers[2] = { kind: 'tombstones', endOffset: 7 }
-  match((await handOver.refusal?.(ZERO_UUID)) ?? '', /filler tombstones.* in partition 2\. Wait until compaction/)
+  match((await handOver.refusal(ZERO_UUID)) ?? '', /filler tombstones.* in partition 2\. Wait until compaction/)
   deepEqual([...(await handOver.preview(ZERO_UUID, 'promote')).blockers.keys()], [1, 2])
   const { logs, warnings } = await handOver.previewLogs(ZERO_UUID, [0, 1, 2])
   match(warnings[0]?.message ?? '', /offset gaps in partition 0\. .*kafka-go.* earlier offset than at the source/)

@@ -58,6 +58,7 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
     },
     deposeOtherNodes: () => options.calls.awaitSilentNodes(),
     prepare: request => prepare(options, request),
+    retriedPartitions: async () => [],
     interrupt: () => options.calls.close(),
     plan: () => '',
     complete: request => options.fence.release(request),

@@ -9,6 +9,8 @@ import { beginLog, type FetchSink, type MirrorLog, type SourceFetcher } from '..
 import type { MirrorTopicError } from '../../state/records/mirror-topic-state.ts'
 import type { PartitionMetrics } from './partition-metrics.ts'
 
+const UNCONFIRMED_END = "waiting to append: the end of the mirror's log is not confirmed yet"
+
 export interface PipelineSink extends FetchSink {
   readonly ended: boolean
   releaseLogStart(): Promise<unknown> | undefined
@@ -121,7 +123,7 @@ export class PartitionPipeline {
         this.#attached(log)
         return log
       } catch (error) {
-        if (signal.aborted && this.#log?.supervise) break
+        if (signal.aborted) break
         metrics.transientError = `the mirror's log is not open: ${messageOf(error)}`
         await sleep(clock, backoff.nextMs(), signal)
       }
@@ -130,13 +132,17 @@ export class PartitionPipeline {
   }
 
   #supervise(log: MirrorLog, signal: AbortSignal): void {
-    if (!log.supervise) return
     const { metrics, compareTail, sourceTimestampAt, fail } = this.#options
     let isFailing = false
-    // The metrics show the progress of `startAt`.
-    if (!this.#log) this.#attached(log)
     log.supervise({
       signal,
+      attach: () => {
+        if (!this.#log) this.#attached(log)
+      },
+      setWaiting: isWaiting => {
+        if (isWaiting && this.#fetching) metrics.transientError ??= UNCONFIRMED_END
+        else if (metrics.transientError === UNCONFIRMED_END) metrics.transientError = undefined
+      },
       compareTail: fromOffset => compareTail(log, fromOffset, signal),
       sourceTimestampAt: offset => sourceTimestampAt(offset, signal),
       fail(reason, isForeignWrite) {

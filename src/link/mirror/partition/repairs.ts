@@ -52,7 +52,7 @@ export async function skipDeleted(
     `retention at the source overtook the mirror: offsets ${logEndOffset} to ${next - 1}` +
     ` (${lost}) were deleted before they could be mirrored`
   await report('out_of_range', message)
-  await log.assertMaySkip?.()
+  await log.assertMaySkip()
   // The log restarts, like that of a follower at the source. Its open transactions may have ended inside the gap.
   // Unless they are dropped or aborted here, they would block read_committed consumers forever.
   if (followLogStart) await log.raiseLogStart(logEndOffset, { reason: 'source_log_start', sourceLogStart: earliest })

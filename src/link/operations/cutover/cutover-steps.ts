@@ -136,7 +136,7 @@ async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
   const deleted = deletedTopics(link, cutover)
   const warnings = warning('These mirror topics were deleted during the promote', deleted)
   for (const { mirrorTopic, topicId } of link.mirrors) {
-    const refused = link.destination.fence?.releases?.refused(topicId) ?? []
+    const refused = link.destination.fence?.releases.refused(topicId) ?? []
     warnings.push(...textsOf(refusalWarnings(mirrorTopic, refused)).map(text => `${mirrorTopic}: ${text}`))
   }
   const writableMs = link.mirrors.reduce((last, { stateTimeMs }) => Math.max(last, stateTimeMs), -1)

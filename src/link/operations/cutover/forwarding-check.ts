@@ -37,7 +37,8 @@ async function checkOwnTopics({ destination, source, configs, signal }: CutoverL
   const prefix = configs.must('cluster.link.prefix')
   const filters = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
   const atSource = new Set((await source.describeTopics('all', signal)).map(({ name }) => prefix + name))
-  const own = (destination.topicNames?.() ?? [])
+  const own = destination
+    .topicNames()
     .filter(name => name.startsWith(prefix) && !atSource.has(name) && !isNeverMirrored(name))
     .sort()
   const { WARNING: selected = [], INFO: others = [] } = Object.groupBy(own, name =>

@@ -5,6 +5,7 @@ import { sleep } from '../../../core/clock.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { finding, worstFirst } from '../../../core/findings.ts'
+import { healthReasons } from '../../../core/health-reasons.ts'
 import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -51,10 +52,6 @@ const BLOCKER_POLL_MS = 500
 const FINAL_SYNCS = new Set<string>(tasksWhere(row => row.isFinalSync))
 /** In these states, a group would not resume at its source offset. */
 export const UNSYNCABLE: ReadonlySet<string> = new Set(['IN_USE', 'CONFLICT', 'OTHER_TYPE', 'FAILED'])
-/** Health reasons that the task, config and lag checks already report. */
-const CHECKED_ELSEWHERE = new Set(['TASK_FAILING', 'CONFIG_REFUSED', 'LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'LAGGING'])
-/** With these health reasons, a promote cannot complete. */
-const BLOCKS_PROMOTE = new Set(['LINK_STATE_BLOCKED', 'NOT_REPLICATED', 'NO_BROKER_IN_SYNC'])
 const UNVERIFIED_LIST =
   'An offline group coordinator would go unnoticed. ' +
   "Grant the link's principal Describe on the topic __consumer_offsets, or remove a DENY ACL that overrides the grant."
@@ -160,9 +157,13 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
     const problem = view.status === 'ACTIVE' ? problems.get(topic) : `The mirror is ${view.status}, and must be ACTIVE.`
     if (problem) return finding('FAILED', topic, problem)
     return view.health.reasons
-      .filter(({ code }) => !CHECKED_ELSEWHERE.has(code))
+      .filter(({ code }) => healthReasons[code].readiness !== 'own-check')
       .map(({ code, level, message }) =>
-        finding(BLOCKS_PROMOTE.has(code) ? 'FAILED' : 'WARNING', topic, `The mirror's health is ${level}: ${message}.`),
+        finding(
+          healthReasons[code].readiness === 'blocks' ? 'FAILED' : 'WARNING',
+          topic,
+          `The mirror's health is ${level}: ${message}.`,
+        ),
       )
   })
 }
@@ -307,7 +308,7 @@ function checkRetention(preview: readonly AlterMirrorRow[]): Finding[] {
 /** A promote would finish, but the topic would not behave like its source. The operator can still prevent that. */
 async function checkReleases({ mirrors, destination }: CheckedLink): Promise<Finding[]> {
   const findings = await mapAll(mirrors, async ({ mirrorTopic, topicId, trueConfigs }) => {
-    const { refused = [] } = (await destination.fence?.releases?.check(topicId, trueConfigs, 0)) ?? {}
+    const { refused = [] } = (await destination.fence?.releases.check(topicId, trueConfigs, 0)) ?? {}
     const text = `The configs cannot be restored: ${refusalText(refused, 'would keep')}. ${REFUSAL_REMEDY}.`
     return refused.length > 0 ? [finding('FAILED', mirrorTopic, text)] : []
   })

@@ -22,7 +22,8 @@ interface Subject {
 /** Empty if the destination has no previews, or the link's selection of topics is unchanged. Never rejects. */
 export async function previewAutoCreation(context: PlannedLinkContext, subject: Subject): Promise<string[]> {
   const { name, configs } = subject
-  if (!context.destination.previewMirror || !configs.must('auto.create.mirror.topics.enable')) return []
+  // Only fillers give a first copy limits and costs that are worth reading every selected topic for.
+  if (!context.destination.fillers || !configs.must('auto.create.mirror.topics.enable')) return []
   const current = context.desired.linkByName(name)?.configs
   const keys = ['auto.create.mirror.topics.enable', 'auto.create.mirror.topics.filters']
   if (current && keys.every(key => current.get(key) === configs.overrides.get(key))) return []
@@ -62,7 +63,7 @@ export async function takenNames(context: PlannedLinkContext, subject: Subject):
   if (state === 'UNAVAILABLE' || state === 'FAILED') return undefined
   const find = () =>
     withPlannedLink(context, subject, async planned => {
-      await context.destination.refreshTopics?.()
+      await context.destination.refreshTopics()
       return await candidates(context, planned)
     })
   const found = await withDeadline(context.clock, existing ? LISTING_MS.existing : LISTING_MS.new, find).catch(

@@ -71,7 +71,7 @@ async function checkAtSource(
   configs: LinkConfigs,
 ): Promise<{ error: string | null; preview: readonly string[] }[]> {
   if (configs.must('link.mode') === 'SOURCE') throw linkError('LINK_IS_SOURCE_SIDE', { link: name })
-  await context.destination.refreshTopics?.()
+  await context.destination.refreshTopics()
   return await withPlannedLink(context, { name, configs }, async ({ link, source, status }) => {
     return await mapBounded(newMirrors, CONCURRENT_CHECKS, async mirror => {
       try {

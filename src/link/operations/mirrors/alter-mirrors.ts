@@ -9,7 +9,7 @@ import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
-import { MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
+import { conditionOf, MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { NO_TAKEOVER, supportsAction } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -243,7 +243,7 @@ type Outcome = Omit<AlterMirrorRow, 'mirrorTopicName' | 'lags'>
 
 async function outcome(context: OperationContext, id: MirrorId, request: Plan): Promise<Outcome> {
   try {
-    const stale = request.work.needsNoController ? undefined : context.destination.staleReason?.()
+    const stale = request.work.needsNoController ? undefined : conditionOf(context.destination, 'STALE_METADATA')
     if (stale !== undefined) throw new NotLinkCoordinator(stale)
     await request.fits
     const result = await request.work[request.validateOnly ? 'preview' : 'run'](context, id, request)

@@ -44,7 +44,7 @@ export async function changeFence(context: Context, id: MirrorId): Promise<void>
     // Each write wakes the reconciler, so a retry that wrote again would skip its backoff and flood the state topic.
     const changing = record.fence === 'changing' ? record : await changes.update(record, begin)
     const keptAcls = keptFenceAcls(desired, changing)
-    await admin().fence?.change?.({ topicId, kind, configs: changing.trueConfigs, keptAcls })
+    await admin().fence?.change({ topicId, kind, configs: changing.trueConfigs, keptAcls })
     await changes.update(record, ({ fence: _changing, ...now }) =>
       kind === 'forwarding'
         ? { ...now, fence: kind }

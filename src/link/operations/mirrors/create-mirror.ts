@@ -64,7 +64,7 @@ export async function createMirror(
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const mirrorTopic = mirrorNameOf(subject.request, runtime.configs)
-  if (context.destination.topic(mirrorTopic)) await context.destination.refreshTopics?.()
+  if (context.destination.topic(mirrorTopic)) await context.destination.refreshTopics()
   const warnings = await context.operations.run(topicNameQueue(mirrorTopic), async () => {
     requireMet(nameIsFree(mirrorTopic, nameOwner(context, mirrorTopic)))
     const { configs } = runtime
@@ -158,7 +158,7 @@ export async function validateCreation(context: CreationContext, creation: Mirro
 /** As `validateCreation`, and resolves to a warning if the topic could not have the source's configs after a stop. */
 export async function tryCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<string[]> {
   await validateCreation(context, creation)
-  const refusal = await context.admin().refusalWithoutFence?.(topicRequest(creation))
+  const refusal = await context.admin().refusalWithoutFence(topicRequest(creation))
   if (refusal === undefined) return []
   return [
     `The destination refuses a config of the source topic "${creation.sourceTopic}" (${refusal}), so its mirror ` +

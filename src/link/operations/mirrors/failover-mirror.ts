@@ -74,7 +74,7 @@ export async function assertStoppable(
   record: MirrorRecord,
 ): Promise<void> {
   if (record.stopping || record.state === 'STOPPED') return
-  const reason = await destination.handOver.refusal?.(record.topicId)
+  const reason = await destination.handOver.refusal(record.topicId)
   if (reason === undefined) return
   const override = 'To accept them, fail the mirror over with --accept-fillers (accept_fillers)'
   throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${reason}. ${override}` })

@@ -25,7 +25,7 @@ export const ACCEPT_FILLERS = "Stop the mirror's consumers, and resume it with -
 const PARALLEL_MAX = 8
 
 export const needsConsent = ({ destination }: Context, { mirrorTopic }: MirrorRecord): boolean =>
-  destination.acceptFillers !== undefined && !isRepartitionTopic(mirrorTopic)
+  destination.fillers?.needConsent === true && !isRepartitionTopic(mirrorTopic)
 
 /** By partition. Empty if the source does not respond. */
 export async function deletedAtSource(context: Context, record: MirrorRecord): Promise<ReadonlyMap<number, Deleted>> {
@@ -58,7 +58,7 @@ export function fillersFor(
 ): string | undefined {
   const overtaken = [...deleted].filter(([, { unmirrored }]) => unmirrored > 0)
   const configs = runtime(linkId)?.configs
-  if (!destination.fillerWarning || !configs || overtaken.length === 0) return undefined
+  if (!destination.fillers || !configs || overtaken.length === 0) return undefined
   const loss =
     `the source has deleted ${overtaken.reduce((sum, [, { unmirrored }]) => sum + unmirrored, 0)} offsets of ` +
     `partition ${listed(overtaken.map(([partition]) => partition))} before they were mirrored`

@@ -129,7 +129,7 @@ export async function previewMirror(
       source.readBatches(sourceTopic, partition, { offset, maxBytes, isolation }),
   }
   const mirror = { topic, configs, isBrief, source: validateOnly ? planned : undefined }
-  return await querySource(link.name, source, async () => (await destination.previewMirror?.(mirror)) ?? [])
+  return await querySource(link.name, source, () => destination.previewMirror(mirror))
 }
 
 async function readSourceTopic(source: SourceCluster, name: string, link: LinkRecord): Promise<SourceTopic> {

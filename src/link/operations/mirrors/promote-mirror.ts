@@ -7,7 +7,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { coded, distinct } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { overlapsMax } from '../../mirror/partition/stop-point.ts'
-import { NotLinkCoordinator } from '../../ports/index.ts'
+import { conditionOf, NotLinkCoordinator } from '../../ports/index.ts'
 import {
   assertTransition,
   type OperationContext,
@@ -71,7 +71,7 @@ export async function promoteUnchecked(
   linkId: Uuid,
   { topics, signal }: { readonly topics: readonly string[]; readonly signal: AbortSignal },
 ): Promise<void> {
-  const stale = context.destination.staleReason?.()
+  const stale = conditionOf(context.destination, 'STALE_METADATA')
   if (stale !== undefined) throw new NotLinkCoordinator(stale)
   const records = topics
     .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])

@@ -39,7 +39,7 @@ export async function resumeMirror(context: Context, id: MirrorId, options: Opti
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
   const warnings = checkFillers(context, record, { deleted, ...options })
-  if (options.acceptFillers && record.state !== 'ACTIVE') await context.destination.acceptFillers?.(record.topicId)
+  if (options.acceptFillers && record.state !== 'ACTIVE') await context.destination.fillers?.accept(record.topicId)
   return await context.operations.run(mirrorQueue(id), async () => {
     const again = record.failedFrom === 'PENDING_STOPPED' ? '; run the failed promote again' : ''
     const { topicId } = record

@@ -72,7 +72,7 @@ export async function planRestore(
       const { offset, sourceEpoch } = found
       const { logEndOffset: endOffset } = log.state()
       const refusal =
-        offset < endOffset && (await context.destination.appender.truncationRefusal?.(topic.topicId, partition, offset))
+        offset < endOffset && (await context.destination.appender.truncationRefusal(topic.topicId, partition, offset))
       if (refusal) throw refuse(refusal)
       return { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
     })

@@ -31,7 +31,7 @@ export async function partitionsToKeep(context: Context, record: MirrorRecord): 
 
 async function retried({ admin }: Context, record: MirrorRecord): Promise<ReadonlySet<number>> {
   const partitions = [...record.startOffsets.keys()]
-  return new Set(await admin().handOver.retriedPartitions?.(record.topicId, partitions, forwardingKeyOf(record)))
+  return new Set(await admin().handOver.retriedPartitions(record.topicId, partitions, forwardingKeyOf(record)))
 }
 
 /**

@@ -115,7 +115,7 @@ export class WantedStatus {
       const isSame =
         !mayBeOutdated && known?.record === record && known.linkName === of.linkName && known.chain === of.chain
       const configs = isSame && !recheck ? known.configs : this.#configsOf(record)
-      const deniedWriters = destination.fence?.deniedWriters?.(record.mirrorTopic) ?? []
+      const deniedWriters = destination.fence?.deniedWriters(record.mirrorTopic) ?? []
       const kept =
         isSame && areEqual(configs, known.configs) && deniedWriters.join() === known.deniedWriters.join()
           ? known

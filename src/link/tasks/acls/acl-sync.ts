@@ -81,7 +81,7 @@ async function destinationAcls(
   atSource: readonly AclBinding[],
 ): Promise<ClusterAcls> {
   const known = destination.acls()
-  if (!destination.refreshAcls || known.kind !== 'acls') return known
+  if (known.kind !== 'acls') return known
   if (!without(atSource, known.acls).some(acl => isAclSelected(filters, acl))) return known
   await destination.refreshAcls()
   return destination.acls()

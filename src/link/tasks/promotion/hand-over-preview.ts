@@ -53,7 +53,7 @@ export async function previewRelease(
   if (isReleased(fence, record)) return { blocker: undefined, warnings: coded('ALREADY_RELEASED', RELEASED_WARNING) }
   const { topicId, mirrorTopic, trueConfigs } = record
   try {
-    const { refused = [], blocker } = (await fence?.releases?.check(topicId, trueConfigs, MAX_AGE_MS)) ?? {}
+    const { refused = [], blocker } = (await fence?.releases.check(topicId, trueConfigs, MAX_AGE_MS)) ?? {}
     if (blocker) return { blocker: blockerText(blocker), warnings: [] }
     return { blocker: undefined, warnings: refusalWarnings(mirrorTopic, refused, 'would keep') }
   } catch (error) {

@@ -10,7 +10,7 @@ import { taskErrorOf } from '../sync-task.ts'
 
 export interface PartitionSyncParts {
   readonly source: SourceCluster
-  readonly destination: Pick<DestinationAdapter, 'createPartitions' | 'acceptFillers'>
+  readonly destination: Pick<DestinationAdapter, 'createPartitions' | 'fillers'>
   readonly changes: MirrorChanges
   readonly signal: AbortSignal
   readonly nowMs: () => number
@@ -51,7 +51,9 @@ async function grow(parts: PartitionSyncParts, record: MirrorRecord, count: numb
   const query = { spec: 'earliest', isolation: 'read_uncommitted', signal } as const
   const earliest = await source.listOffsets(sourceTopic, added, query)
   // The mirror may have consumers. From offset 0, the partition asks for consent before it writes fillers.
-  const starts = added.map(partition => (destination.acceptFillers ? 0 : Math.max(0, earliest.get(partition) ?? 0)))
+  const starts = added.map(partition =>
+    destination.fillers?.needConsent ? 0 : Math.max(0, earliest.get(partition) ?? 0),
+  )
   await destination.createPartitions(topicId, count)
   await changes.update({ linkId, mirrorTopic, topicId }, current => {
     const isLate = current.stopping !== undefined || current.startOffsets.length !== known.length

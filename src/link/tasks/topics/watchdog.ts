@@ -25,7 +25,7 @@ export async function watchPartitions(
     suspects.map(async watch => {
       const { sourceTopic, partition } = watch
       // A restart would discard a large batch that is still arriving.
-      if (source.fetcher.waitsForLine?.(sourceTopic, partition)) return watch.excuse()
+      if (source.fetcher.waitsForLine(sourceTopic, partition)) return watch.excuse()
       try {
         const query = { spec: 'latest', isolation, signal } as const
         const latest = await source.listOffsets(sourceTopic, [partition], query)

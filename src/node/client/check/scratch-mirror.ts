@@ -94,7 +94,7 @@ export class ScratchMirror {
   /** As when the source topic becomes compacted. */
   async compact(): Promise<void> {
     const intended = new Map([...this.#intended, ['cleanup.policy', 'compact']])
-    await this.#destination.fence?.follow?.(this.topicId, intended)
+    await this.#destination.fence?.follow(this.topicId, intended)
     this.#intended = intended
   }
 
@@ -126,7 +126,7 @@ export class ScratchMirror {
     checkRemoval('ACL', this.#grants, { reason: 'reserved_name', pattern: new RegExp(`^${this.name}$`) })
     const [refused] = this.#grants.length === 0 ? [] : await this.#destination.deleteAcls(this.#grants)
     if (refused) throw new Error(refused.message)
-    await fence?.withdraw?.(() => false)
+    await fence?.withdraw(() => false)
     this.#isReleased = true
     return textsOf(warnings ?? [])
   }

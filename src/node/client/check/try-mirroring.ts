@@ -155,7 +155,7 @@ async function tryMirror(trial: Trial, mirror: ScratchMirror, destination: Clien
     referenceTopic: environment.names.stateTopic,
   })
   const hasAcls = destination.acls().kind === 'acls'
-  const weakness = hasAcls ? destination.fenceWarning?.(mirror.name) : undefined
+  const weakness = hasAcls ? destination.fence?.weakness(mirror.name) : undefined
   if (weakness !== undefined)
     report.push(
       finding(

@@ -213,7 +213,7 @@ export class MirrorFixture {
       try {
         log ??= await node.appender.open(TOPIC_ID, partition)
         node.logs[partition] = log
-        log.supervise?.({ signal, compareTail, sourceTimestampAt, fail })
+        log.supervise({ signal, compareTail, sourceTimestampAt, fail, attach() {}, setWaiting() {} })
         await beginLog(log, this.startOffset)
         while (!signal.aborted && !this.failures.has(partition)) {
           // As with a real fetcher, an idle partition gets no response.

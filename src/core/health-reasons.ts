@@ -1,0 +1,342 @@
+/** Every reason that lowers the health of a mirror or link, as one row. The views, the web UI and the docs read it. */
+
+/** The worst first. INACTIVE means paused or stopped by an operator, with nothing else to report. */
+export const healthLevels = ['UNHEALTHY', 'UNKNOWN', 'DEGRADED', 'HEALTHY', 'INACTIVE'] as const
+export type HealthLevel = (typeof healthLevels)[number]
+
+export interface HealthRow {
+  readonly level: HealthLevel
+  /** Completes "3 mirrors ...". */
+  readonly words: string
+  /** Markdown for the reference, like `remedy`. The message of a condition has the details of both. */
+  readonly cause: string
+  readonly remedy: string
+  /** The mirrors that show the reason: all, all but the stopped ones, or only those that are being fetched. */
+  readonly appliesTo: 'any' | 'unstopped' | 'following'
+  /** `blocks`: a promote cannot complete. `own-check`: another check of the readiness report covers the reason. */
+  readonly readiness: 'blocks' | 'warns' | 'own-check'
+  /** The mirror still follows its source, so its released field `reason` omits this one. */
+  readonly isAdvisory?: true
+}
+
+/** Reasons are sorted in this order, which puts causes before effects. */
+const rows = {
+  MIRROR_FAILED: {
+    level: 'UNHEALTHY',
+    words: 'failed',
+    cause: 'A partition has [failed](troubleshooting.md#failed-mirrors).',
+    remedy: 'Remove the cause that the message names, and resume the mirror.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  LINK_FAILED: {
+    level: 'UNHEALTHY',
+    words: 'on a failed link',
+    cause: 'The link has [failed](../links-and-mirrors.md#link-states-and-errors).',
+    remedy: "Correct the link's properties, or its permissions at the source.",
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  WITHOUT_LEADER: {
+    level: 'UNHEALTHY',
+    words: 'offline',
+    cause: 'A partition has no live in-sync replica.',
+    remedy: 'Start the replica that was last in sync.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  LED_BY_KAFKA: {
+    level: 'UNHEALTHY',
+    words: 'led by a Kafka broker',
+    cause: 'A Kafka broker leads a partition, so nothing is mirrored.',
+    remedy: 'Start a node, or move the topic to a running node.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  SOURCE_UNAVAILABLE: {
+    level: 'UNHEALTHY',
+    words: 'cannot reach the source',
+    cause: 'The source, or the source leader of a partition, does not respond.',
+    remedy: 'Check the source and the network path to it. If the source is lost, fail over.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  NO_BROKER_IN_SYNC: {
+    level: 'UNHEALTHY',
+    words: 'without an in-sync Kafka broker',
+    cause: 'No Kafka broker is in the ISR.',
+    remedy: 'Restart the brokers, or let them reach the node.',
+    appliesTo: 'unstopped',
+    readiness: 'blocks',
+  },
+  NOT_REPLICATED: {
+    level: 'UNHEALTHY',
+    words: 'not replicated to the Kafka brokers',
+    cause: 'No Kafka broker has fetched new records for 10 seconds.',
+    remedy: 'Check that the brokers can reach and authenticate to the node.',
+    appliesTo: 'following',
+    readiness: 'blocks',
+  },
+  UNDER_MIN_ISR: {
+    level: 'UNHEALTHY',
+    words: 'below min.insync.replicas',
+    cause: 'Consumers cannot read new records.',
+    remedy: 'Restart the missing replicas.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  PARTITION_BLOCKED: {
+    level: 'UNHEALTHY',
+    words: 'blocked',
+    cause: 'A fetch or append fails and is retried. In client mode, a source transaction has been open for 30 seconds.',
+    remedy: 'Remove the cause that the message names. The partition then continues by itself.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  PARTITIONS_MISSING: {
+    level: 'UNHEALTHY',
+    words: 'with missing partitions',
+    cause: 'The source topic has more partitions than the mirror.',
+    remedy: 'Wait for the link to add them, or remove the cause that the message names.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  MIRROR_LOOP: {
+    level: 'UNHEALTHY',
+    words: 'in a loop',
+    cause: 'The topic is a mirror of itself through other clusters.',
+    remedy: 'Promote or delete one mirror of the loop.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  STRANDED_RECORDS: {
+    level: 'UNHEALTHY',
+    words: 'with stranded records',
+    cause: 'The old source of a stopped mirror has [more records](../migration.md#stranded-records).',
+    remedy: 'Move the remaining producers to this cluster, then copy the records.',
+    appliesTo: 'any',
+    readiness: 'warns',
+  },
+  SOURCE_WRITE_BLOCKED: {
+    level: 'UNHEALTHY',
+    words: 'with a blocked source',
+    cause: "The source of a running mirror keeps an earlier cutover's block.",
+    remedy: 'Lift the block with `lockstep cutover --unblock`.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  FORWARDING_REFUSED: {
+    level: 'UNHEALTHY',
+    words: 'cannot forward records',
+    cause:
+      'The source refuses forwarded records, usually because the link lacks WRITE. ' +
+      'It ends when the source accepts a batch, or five minutes after the last refusal.',
+    remedy: "Grant the link's principal WRITE on the source topic.",
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  STALE_METADATA: {
+    level: 'UNKNOWN',
+    words: 'of unknown health',
+    cause:
+      'The queried node has had no heartbeat response for 9 seconds, or cannot apply the metadata. ' +
+      'In client mode, it cannot poll the destination.',
+    remedy: "Query another node, and check this node's connection to the cluster.",
+    appliesTo: 'any',
+    readiness: 'warns',
+  },
+  NODE_UNREACHABLE: {
+    level: 'UNKNOWN',
+    words: 'on a node that does not respond',
+    cause: 'A leading node does not respond.',
+    remedy: 'Restart the node, or wait until another node has taken over.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  NO_COORDINATOR: {
+    level: 'UNKNOWN',
+    words: 'without a link coordinator',
+    cause: 'No link coordinator collects the reports.',
+    remedy: 'Check the nodes with `lockstep node list`.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+    isAdvisory: true,
+  },
+  LAG_UNKNOWN: {
+    level: 'UNKNOWN',
+    words: 'with unknown lag',
+    cause: 'A leader has not fetched or reported yet.',
+    remedy: 'Wait a few seconds.',
+    appliesTo: 'following',
+    readiness: 'own-check',
+    isAdvisory: true,
+  },
+  LINK_STATE_BLOCKED: {
+    level: 'DEGRADED',
+    words: 'cannot change state',
+    cause: 'The state topic cannot be written, which blocks mirror actions.',
+    remedy: 'Restart the brokers that replicate the state topic.',
+    appliesTo: 'unstopped',
+    readiness: 'blocks',
+    isAdvisory: true,
+  },
+  CUTOVER_IN_PROGRESS: {
+    level: 'DEGRADED',
+    words: 'in a cutover',
+    cause: 'The link has an unfinished cutover.',
+    remedy: 'Wait for the cutover, or abort it.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  IN_TRANSITION: {
+    level: 'DEGRADED',
+    words: 'changing state',
+    cause: 'A promote, failover, restore or reverse is pending.',
+    remedy: 'Wait, or remove the blocker that the message names.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  AUDITING: {
+    level: 'DEGRADED',
+    words: 'being compared with the source',
+    cause: 'A partition checks for [lost markers and tombstones](../verification.md#lost-markers-and-tombstones).',
+    remedy: 'Wait for the check to end.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  LINK_ERROR: {
+    level: 'DEGRADED',
+    words: 'on a link with an error',
+    cause: 'The probe of the source fails.',
+    remedy: 'Remove the cause that the message names.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  BROKERS_BEHIND: {
+    level: 'DEGRADED',
+    words: 'replicated slowly',
+    cause: 'Replication to the Kafka brokers takes 10 seconds.',
+    remedy: 'Check the load of the brokers, replication throttles and the network path to the node.',
+    appliesTo: 'following',
+    readiness: 'warns',
+  },
+  BROKER_OUT_OF_SYNC: {
+    level: 'DEGRADED',
+    words: 'under-replicated',
+    cause: 'A Kafka replica has left the ISR.',
+    remedy: 'Restart the broker, or let it reach the node.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+    isAdvisory: true,
+  },
+  TOMBSTONES_AT_RISK: {
+    level: 'DEGRADED',
+    words: 'with tombstones at risk',
+    cause: 'The source may remove tombstones that the mirror lacks, or a check of its keys is pending.',
+    remedy: "Let the mirror catch up, or raise the source's `delete.retention.ms`.",
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+    isAdvisory: true,
+  },
+  VISIBLE_FILLERS: {
+    level: 'DEGRADED',
+    words: 'with visible fillers',
+    cause: 'In client mode, consumers can read [fillers](../client-mode.md#start-offsets).',
+    remedy: 'Start consumers after the fillers are gone.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  TIME_SEARCH_FAILS: {
+    level: 'DEGRADED',
+    words: 'with failing searches by time',
+    cause: 'In client mode, a [search by time](../client-mode.md#searches-by-time) finds no offset.',
+    remedy: 'Replace the replicas or create the mirror again, as the message says.',
+    appliesTo: 'any',
+    readiness: 'warns',
+  },
+  RETENTION_REFUSED: {
+    level: 'DEGRADED',
+    words: 'with stopped retention',
+    cause: "The second check stops the mirror's own retention, so the mirror keeps growing.",
+    remedy: "Replace the partition's replicas on the Kafka brokers.",
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  CONFIG_REFUSED: {
+    level: 'DEGRADED',
+    words: 'with a refused config',
+    cause: 'The destination would [refuse a config](../disaster-recovery.md#refused-configs) at a stop.',
+    remedy: "Change the source topic's config, or the destination's policy.",
+    appliesTo: 'unstopped',
+    readiness: 'own-check',
+    isAdvisory: true,
+  },
+  FENCE_NOT_REMOVABLE: {
+    level: 'DEGRADED',
+    words: 'with a fence that cannot be removed',
+    cause: "In client mode, the nodes may no longer delete the fence's ACLs, so no stop can finish.",
+    remedy: "Grant the nodes' principal ALTER on the cluster.",
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+    isAdvisory: true,
+  },
+  FORWARDING_AT_RISK: {
+    level: 'DEGRADED',
+    words: 'with forwarding at risk',
+    cause: 'A joined link forwards, but has no standby in sync, or a node lacks a listener.',
+    remedy: 'Start a second node, and give each node every listener that producers use.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+  TASK_FAILING: {
+    level: 'DEGRADED',
+    words: 'with a failing task',
+    cause: 'A sync task fails.',
+    remedy: 'Remove the cause that the message names.',
+    appliesTo: 'following',
+    readiness: 'own-check',
+    isAdvisory: true,
+  },
+  LAGGING: {
+    level: 'DEGRADED',
+    words: 'lagging',
+    cause: 'A partition is 30 seconds behind, or has had no fetch response for that long.',
+    remedy: 'Check bandwidth, throttles and source quotas.',
+    appliesTo: 'following',
+    readiness: 'own-check',
+    isAdvisory: true,
+  },
+  NOT_CAUGHT_UP: {
+    level: 'DEGRADED',
+    words: 'catching up',
+    cause: 'A partition has not caught up since its node started.',
+    remedy: 'Wait. If the lag does not shrink, check bandwidth, throttles and source quotas.',
+    appliesTo: 'following',
+    readiness: 'own-check',
+    isAdvisory: true,
+  },
+  RECOVERY_POINT_TOO_OLD: {
+    level: 'DEGRADED',
+    words: 'with an old recovery point',
+    cause: 'The recovery point is older than `recovery.point.objective.ms`, or the link has none.',
+    remedy: 'Let the mirrors that hold the recovery point back catch up.',
+    appliesTo: 'unstopped',
+    readiness: 'warns',
+  },
+} as const satisfies Record<string, HealthRow>
+
+export type HealthCode = keyof typeof rows
+export const healthReasons: Readonly<Record<HealthCode, HealthRow>> = rows
+
+/** A reason that holds now. */
+export interface Condition {
+  readonly code: HealthCode
+  /** Names the cause and the remedy. */
+  readonly message: string
+  /** Absent if the cause is not specific to partitions. */
+  readonly partitions?: readonly number[]
+}
+
+/** Empty without a message. */
+export const condition = (code: HealthCode, message: string | undefined | false): Condition[] =>
+  typeof message === 'string' ? [{ code, message }] : []
