@@ -5,6 +5,7 @@
 import { messageOf } from '../../../core/errors.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
+import type { SourceGroupOffsets } from '../../ports/index.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
@@ -58,7 +59,11 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   const outdated = () => states.all().filter(isOutdated)
 
   const knownGroups = outdated().map(({ sourceGroup }) => sourceGroup)
-  const found = await groupsToSync(parts, topics, { sequence, knownGroups }).catch(error => {
+  let configs = Promise.resolve<TaskError[]>([])
+  const onOffsets = (offsets: SourceGroupOffsets['offsets']): void => {
+    configs = syncConfigs(parts, offsets, topics)
+  }
+  const found = await groupsToSync(parts, topics, { sequence, knownGroups, onOffsets }).catch(error => {
     for (const row of outdated()) states.set({ ...row, readProblem: `the last sync failed: ${messageOf(error)}` })
     throw error
   })
@@ -70,16 +75,20 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   else states.missing.delete(kind)
 
   const { errors } = found
-  const configs = syncConfigs(parts, found.groups, topics)
-  // A failover has little time, and its offsets matter more. Otherwise a group has its configs before its offsets.
-  if (parts.stable?.timeoutMs === undefined) for (const error of await configs) errors.push(error)
   const writeProblems = new Map<string, string>()
-  await inWaves(found.groups, group =>
+  const write = (group: GroupToSync) =>
     writeGroup(parts, group, topics).catch(error => {
       errors.push(taskErrorOf(error, { group: group.group }))
       writeProblems.set(group.group, messageOf(error))
-    }),
+    })
+  // A new group gets its configs before its offsets. A failover has little time, and its offsets matter more.
+  const isFailover = parts.stable?.timeoutMs !== undefined
+  const { ready = [], waiting = [] } = Object.groupBy(found.groups, ({ group }) =>
+    isFailover || states.rowsOf(group).length > 0 ? 'ready' : 'waiting',
   )
+  await inWaves(ready, write)
+  for (const error of await configs) if (!isFailover) errors.push(error)
+  await inWaves(waiting, write)
   const deleted: GroupOffsetStatus[] = []
   for (const row of outdated()) {
     const problem = found.problemOf(row) ?? writeProblems.get(row.group)
@@ -87,24 +96,27 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
     else if (topics.isSynced(row.topic, row.partition)) deleted.push(row)
   }
   await inWaves([...Map.groupBy(deleted, row => row.group)], ([group, rows]) => release(parts, group, rows))
-  await configs
   return [...errors, ...unstableErrors(parts, topics, found.unstable)]
 }
 
 /** Never rejects. Configs move only in the direction of the records, so that two links do not copy them back and forth. */
 async function syncConfigs(
   parts: GroupOffsetsParts,
-  groups: readonly GroupToSync[],
+  offsets: SourceGroupOffsets['offsets'],
   topics: SyncedTopics,
 ): Promise<TaskError[]> {
   const { states, stable, filtersNow } = parts
   if (topics.topicType !== 'LOCAL_MIRROR') return []
-  const byName = new Map(groups.map(group => [group.sourceGroup, group]))
+  const names = new Map(topics.topics.map(({ remoteTopic, topic }) => [remoteTopic, topic]))
+  const readsMirror = (sourceGroup: string): boolean =>
+    offsets
+      .get(sourceGroup)
+      ?.some(({ topic, partition }) => names.has(topic) && topics.isSynced(names.get(topic) ?? topic, partition)) ===
+    true
   const isSynced = (sourceGroup: string): boolean =>
-    isSelectedFor(filtersNow(), sourceGroup, 'LOCAL_MIRROR') &&
-    byName.get(sourceGroup)?.wanted.some(({ topic, partition }) => topics.isSynced(topic, partition)) === true
+    isSelectedFor(filtersNow(), sourceGroup, 'LOCAL_MIRROR') && readsMirror(sourceGroup)
   const round = {
-    sourceGroups: [...byName.keys()],
+    sourceGroups: [...offsets.keys()].filter(readsMirror),
     isFinal: stable !== undefined,
     timeoutMs: stable?.timeoutMs,
     isSynced,

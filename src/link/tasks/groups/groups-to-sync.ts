@@ -3,7 +3,7 @@
 import type { Clock } from '../../../core/clock.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor, type NameFilter, type TopicType } from '../../config/name-filters.ts'
-import type { Destination, GroupOffset, MirrorLogState, SourceCluster } from '../../ports/index.ts'
+import type { Destination, GroupOffset, MirrorLogState, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import type { FirstCommits } from './first-commits.ts'
 import { type GroupKind, shareGroupKind } from './group-kinds.ts'
@@ -41,11 +41,18 @@ interface FoundGroups extends Partial<Pick<StableOffsets, 'unstable' | 'isUnveri
   problemOf(row: { readonly sourceGroup: string; readonly topic: string }): string | undefined
 }
 
+interface GroupsQuery {
+  readonly sequence: number
+  readonly knownGroups: readonly string[]
+  /** Called before the topics are confirmed, so that other requests can share that round trip. */
+  readonly onOffsets?: (offsets: SourceGroupOffsets['offsets']) => void
+}
+
 /** Rejects with SourceError if the groups cannot be listed. */
 export async function groupsToSync(
   parts: GroupsToSyncParts,
   of: SyncedTopics,
-  { sequence, knownGroups }: { readonly sequence: number; readonly knownGroups: readonly string[] },
+  { sequence, knownGroups, onOffsets }: GroupsQuery,
 ): Promise<FoundGroups> {
   const { source, kind, filters, clock, signal } = parts
   const timeMs = clock.nowMs()
@@ -69,6 +76,7 @@ export async function groupsToSync(
   firstCommits?.observe({ ...found, filters, timeMs, isListComplete: problem === undefined })
   if (firstCommits && (!read.isShare || found.offsets.size > 0)) parts.onRead?.()
 
+  onOffsets?.(found.offsets)
   const used = Map.groupBy([...found.offsets.values()].flat(), ({ topic }) => topic)
   const confirmed = used.size + knownGroups.length > 0 ? await of.confirmed() : { names: new Set(), errors: [] }
   const topics = of.topics.filter(({ topic }) => confirmed.names.has(topic))
