@@ -43,7 +43,8 @@ function unknowns(plan: Facts): Finding[] {
     about('WARNING', 'unknown', topicsWhere(plan, test), list => `${what} ${list}.`)
   return [
     ...when(
-      plan.hidesTopics || grants.source.some(({ resource }) => resource === 'GROUP'),
+      plan.hidesTopics ||
+        grants.source.some(({ resource, operations }) => resource === 'GROUP' && operations.includes('DESCRIBE')),
       'WARNING',
       'unknown',
       'The source hides what the principal may not describe. For a complete inventory, grant the missing permissions and plan again, as step 1 of the runbook does.',

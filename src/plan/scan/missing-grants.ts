@@ -3,6 +3,7 @@
  * a resource locks out its other clients. A grant therefore names only a pattern on which access was denied: every
  * resource of that pattern has an ACL already, or the cluster is closed.
  */
+import { describeGroupConfigs } from '../../client/group-config-requests.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { checkGrant } from '../../core/evidence.ts'
@@ -44,7 +45,12 @@ export async function sourceGrants(source: SourceScan, blocksWrites: boolean): P
   const status = literal('__lockstep_status')
   const found = await Promise.all([
     grantsOn(source, 'TOPIC', [...topics, status], topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
-    grantsOn(source, 'GROUP', patternsOf(source, 'GROUP', source.groupFilters), groupDenials(kafka)),
+    grantsOn(
+      source,
+      'GROUP',
+      patternsOf(source, 'GROUP', source.groupFilters),
+      withGroupConfigs(kafka, 'DESCRIBE_CONFIGS', groupDenials(kafka)),
+    ),
   ])
   return [...found.flat(), ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE'])]
 }
@@ -69,7 +75,7 @@ export async function destinationGrants(destination: ClusterScan, source: Source
       destination,
       'GROUP',
       [...patternsOf(destination, 'GROUP', source.groupFilters), OWN],
-      each(missingOnGroup),
+      withGroupConfigs(kafka, 'ALTER_CONFIGS', each(missingOnGroup)),
     ),
     grantsOn(destination, 'TRANSACTIONAL_ID', [OWN], each(missingOnTransactionalId)),
   ])
@@ -172,6 +178,21 @@ const groupDenials =
     const { response } = await pool.sendToAny(to => to.send(DescribeGroupsApi, { groups }))
     const refused = new Set(response.groups.flatMap(({ groupId, errorCode }) => (isRefusal(errorCode) ? groupId : [])))
     return groups.map(name => (refused.has(name) ? ['DESCRIBE'] : []))
+  }
+
+/** ALTER_CONFIGS implies DESCRIBE_CONFIGS, so a refused description shows that both are denied. */
+const withGroupConfigs =
+  ({ pool }: KafkaClient, operation: AclOperationName, others: Denials): Denials =>
+  async groups => {
+    const synced = groups.filter(name => !name.startsWith(OWN.name))
+    const [denied, configs] = await Promise.all([
+      others(groups),
+      pool.sendToAny(to => describeGroupConfigs(to, synced)),
+    ])
+    return groups.map((name, index) => [
+      ...(denied[index] ?? []),
+      ...(configs.get(name)?.kind === 'denied' ? [operation] : []),
+    ])
   }
 
 /** Before Kafka 2.8, only the refusal of DescribeAcls shows that the cluster is closed to the principal. */

@@ -184,7 +184,10 @@ test('the report has what is there, and calls unknown what the principal cannot 
   match(JSON.stringify(plan.findings), /For a complete inventory.*not synced: segment\.ms/)
   deepStrictEqual(
     plan.missing_permissions.map(({ command }: { command: string }) => command.replace(/.* User:carol /, '')),
-    ['--operation Read --operation DescribeConfigs --topic shop.topic-19', '--operation Describe --group billing'],
+    [
+      '--operation Read --operation DescribeConfigs --topic shop.topic-19',
+      '--operation Describe --operation DescribeConfigs --group billing',
+    ],
   )
   deepStrictEqual(await Promise.all([there, here].map(stateOf)), acls)
   match(await run(`${planCommand('--mode standalone')} --directory all || echo "exit $?"`), /earlier plan.*exit 2/s)
