@@ -13,6 +13,7 @@ export const cutoverBody = (options: CutoverOptions): object => ({
   ...(options.topics && selectionBody(options.topics)),
   block_writes: options.blockWrites,
   source_allows_everyone: options.sourceAllowsEveryone,
+  allow_lockout: options.allowLockout,
   strict: options.strict,
   max_lag_ms: options.maxLagMs,
   quiet_period_ms: options.quietPeriodMs,

@@ -1,20 +1,18 @@
 /** The report of `lockstep plan`, for people and for scripts. */
 import { join } from 'node:path'
 import type { CommandContext } from '../cli/context.ts'
-import { printFacts, printText } from '../cli/output.ts'
+import { printCommands, printFacts, printText } from '../cli/output.ts'
 import { styled } from '../cli/printable-terminal.ts'
-import { singleLine } from '../cli/text-width.ts'
 import { byteText, counted, grouped, orUnknown } from '../cli/words.ts'
 import { durationText } from '../core/duration-text.ts'
+import { grantOptions } from '../core/grant-options.ts'
 import { listed } from '../core/listed.ts'
-import { grantCommands, grantOptions, SIDES } from '../plan/files/grant-script.ts'
+import { grantCommands, SIDES } from '../plan/files/grant-script.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { ClusterScan } from '../plan/scan/cluster-scan.ts'
 import { type TopicInventory, total } from '../plan/scan/topic-inventory.ts'
 
 type Facts = (readonly [string, string])[]
-
-const COMMANDS_SHOWN = 10
 
 const rounded = (value: number | undefined): number | null =>
   value === undefined || !Number.isFinite(value) ? null : Math.round(value)
@@ -145,17 +143,6 @@ function modeFacts(plan: Plan): Facts {
   ]
 }
 
-/** Breaks a command between its words, in a way that a shell accepts. */
-function continued(command: string, columns: number): string {
-  const lines = ['']
-  for (const word of command.match(/(?:'[^']*'|"[^"]*"|\\.|\S)+/g) ?? []) {
-    const last = lines.pop()
-    if (!last) lines.push(word)
-    else lines.push(...(`${last} ${word} \\`.length > columns ? [last, `  ${word}`] : [`${last} ${word}`]))
-  }
-  return lines.join(' \\\n')
-}
-
 export function printPlan({ terminal }: CommandContext, plan: Plan, directory: string): void {
   const heading = (text: string): void => terminal.out(`\n${styled(terminal, 'bold', text)}\n`)
   const place = (scan: ClusterScan | undefined): string =>
@@ -176,14 +163,17 @@ export function printPlan({ terminal }: CommandContext, plan: Plan, directory: s
       plan.findings.map(({ status, message, hint }) => [status, [message, hint ?? []].flat().join(' ')]),
     )
   }
+  const grants = plan.findings.flatMap(({ status, commands = [] }) => (status === 'INFO' ? [] : commands))
+  if (grants.length > 0) {
+    heading("Access at the destination, for each application's PRINCIPAL")
+    printCommands(terminal, grants, 'in RUNBOOK.md')
+  }
   for (const side of SIDES) {
     const options = grantOptions(plan.grants[side])
     if (options.length === 0) continue
     heading(`Missing permissions at the ${side}`)
     const lines = plan[side]?.usesIam ? options : grantCommands(plan, side)
-    for (const line of lines.slice(0, COMMANDS_SHOWN))
-      terminal.out(`${continued(singleLine(line), terminal.columns())}\n`)
-    if (lines.length > COMMANDS_SHOWN) terminal.out(`… and ${lines.length - COMMANDS_SHOWN} more in grants.sh\n`)
+    printCommands(terminal, lines, 'in grants.sh')
   }
   terminal.out('\n')
   const isBlocked = plan.findings.some(({ status }) => status === 'FAILED')

@@ -102,6 +102,26 @@ export function printText(terminal: Terminal, text: string): void {
   terminal.out(`${wrapText(text, terminal.columns())}\n`)
 }
 
+const COMMANDS_SHOWN = 10
+
+/** Prints shell commands so that they can be pasted. `where` says where to find those that are left out. */
+export function printCommands(terminal: Terminal, commands: readonly string[], where: string): void {
+  for (const command of commands.slice(0, COMMANDS_SHOWN))
+    terminal.out(`${continued(singleLine(command), terminal.columns())}\n`)
+  if (commands.length > COMMANDS_SHOWN) terminal.out(`… and ${commands.length - COMMANDS_SHOWN} more ${where}\n`)
+}
+
+/** Breaks a command between its words, in a way that a shell accepts. */
+function continued(command: string, columns: number): string {
+  const lines = ['']
+  for (const word of command.match(/(?:'[^']*'|"[^"]*"|\\.|\S)+/g) ?? []) {
+    const last = lines.pop()
+    if (!last) lines.push(word)
+    else lines.push(...(`${last} ${word} \\`.length > columns ? [last, `  ${word}`] : [`${last} ${word}`]))
+  }
+  return lines.join(' \\\n')
+}
+
 function printTable(terminal: Terminal, all: readonly TextColumn[]): void {
   const layout = layOut(all, terminal.columns())
   const { columns, facts = [], dropped = [] } = layout

@@ -2,7 +2,7 @@
 import { BlockList, isIP, SocketAddress } from 'node:net'
 
 export interface CidrBlock {
-  /** An IPv4 block contains no IPv6 address and vice versa, as in Kafka. */
+  /** Takes an address, or a block as a whole. An IPv4 block contains no IPv6 address and vice versa, as in Kafka. */
   contains(address: string): boolean
 }
 
@@ -21,7 +21,10 @@ export function parseCidr(text: string): CidrBlock | undefined {
   if (/^::ffff:\d+\./.test(first.address)) return undefined
   const block = new BlockList()
   block.addSubnet(first, Number(prefix))
-  return { contains: address => isIP(address) === version && block.check(normalized(address), family) }
+  const has = (address: string): boolean => isIP(address) === version && block.check(normalized(address), family)
+  const hasBlock = ([start = '', length]: string[]): boolean =>
+    Number(length) >= Number(prefix) && has(normalized(start))
+  return { contains: host => (isCidr(host) ? hasBlock(host.split('/')) : has(host)) }
 }
 
 /** Removes what Kafka accepts and Node does not: brackets and a zone in IPv6, leading zeros in IPv4. */

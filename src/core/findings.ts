@@ -15,6 +15,8 @@ export interface Finding<Status extends FindingStatus = FindingStatus> {
   readonly hint?: string
   /** Present if an operation reports the same as a warning. */
   readonly code?: WarningCode
+  /** Shell commands that apply the remedy. */
+  readonly commands?: string[]
 }
 
 export const finding = <Status extends FindingStatus>(

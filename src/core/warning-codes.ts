@@ -42,6 +42,13 @@ export const warningCodes = {
   GROUPS_ACTIVE: 'Some groups are still active at the source.',
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
   GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',
+  // Access
+  LOCKOUT: 'A resource that needs, or may need, no ACL at the source is closed at the destination.',
+  ACCESS_LOST: 'A principal has a permission at the source that it lacks at the destination.',
+  ACCESS_GAINED: 'A principal has a permission at the destination that it lacks at the source.',
+  ACCESS_UNKNOWN: 'ACLs, a default, users or quotas could not be read, so they were not compared.',
+  CREDENTIALS_NOT_COPIED: 'A user of the source may be unable to authenticate at the destination.',
+  QUOTAS_NOT_COPIED: 'A client quota differs between the source and the destination.',
   // Handover
   BROKER_UNAVAILABLE: 'A Kafka broker is out of sync, or has not confirmed a change.',
   WRITES_REFUSED: 'The topic will refuse writes after the stop.',

@@ -1,13 +1,18 @@
 /** Lists, creates and deletes the ACLs of this cluster for links. */
-import type { AclBinding, AclRefusal, ClusterAcls } from '../link/ports/index.ts'
+import type { AccessFacts, AclBinding, AclRefusal, ClusterAcls } from '../link/ports/index.ts'
+import { AclPermission } from '../metadata/acl.ts'
 import type { AclCommands } from '../metadata/acl-commands.ts'
 import type { ApiError } from '../metadata/api-error.ts'
-import { lockstepNodes } from '../metadata/lockstep-nodes.ts'
+import { AclOperation } from '../metadata/authorizer.ts'
+import { LOCKSTEP_LISTENER, lockstepNodes } from '../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
+import { parseSuperUsers } from '../metadata/standard-authorizer.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
 
 /** The metadata.version (4.4-IV1) from which every Kafka broker enforces CIDR hosts. */
 const CIDR_LEVEL = 32
+/** The number of the security protocol on the wire. */
+const PLAINTEXT = 0
 
 /** Only a joined cluster has registered Lockstep nodes. A standalone node enforces CIDR hosts at every level. */
 const ignoresCidr = (image: MetadataImage): boolean =>
@@ -20,6 +25,30 @@ export const aclsOf = (image: MetadataImage, file: ReadonlyMap<string, string>):
   ...(ignoresCidr(image) ? { ignoresCidr: true } : {}),
   ...(file.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true' ? { allowsIfNoAcl: true } : {}),
 })
+
+export function accessOf(
+  image: MetadataImage,
+  acls: ClusterAcls,
+  { brokerId, file }: { readonly brokerId: number; readonly file: ReadonlyMap<string, string> },
+): AccessFacts {
+  const listeners = [...(image.brokers.get(brokerId)?.listeners.values() ?? [])]
+  const hasPlaintext = listeners.some(
+    ({ name, securityProtocol }) => securityProtocol === PLAINTEXT && name !== LOCKSTEP_LISTENER,
+  )
+  // Only brokers and nodes need ClusterAction.
+  const ofBrokers = [...image.acls.values()].filter(
+    acl => acl.operation === AclOperation.CLUSTER_ACTION && acl.permissionType === AclPermission.ALLOW,
+  )
+  const credentials = Map.groupBy(image.scramCredentials.values(), ({ user }) => user)
+  return {
+    rules: acls.kind === 'acls' ? { ...acls, allowsIfNoAcl: acls.allowsIfNoAcl === true } : { kind: 'no-authorizer' },
+    scramUsers: new Map([...credentials].map(([user, own]) => [user, own.map(({ mechanism }) => mechanism)])),
+    quotas: [...image.clientQuotas.values()],
+    ownPrincipals: ofBrokers.map(({ principal }) => principal),
+    usesIam: false,
+    admitsAnonymous: hasPlaintext && parseSuperUsers(file.get('super.users') ?? '').has('User:ANONYMOUS'),
+  }
+}
 
 /** Returns the ACLs that the controller rejected. */
 export async function createAcls(

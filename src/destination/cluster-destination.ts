@@ -8,6 +8,7 @@ import { messageOf, OperationalError } from '../core/errors.ts'
 import type { GroupConfigResult, GroupConfigResults } from '../core/group-config-result.ts'
 import type { Uuid } from '../core/uuid.ts'
 import type {
+  AccessFacts,
   AclBinding,
   AclRefusal,
   Appender,
@@ -37,7 +38,7 @@ import {
 import { topicConfigs } from '../metadata/topic-configs.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
-import { aclsOf, createAcls, deleteAcls } from './cluster-acls.ts'
+import { accessOf, aclsOf, createAcls, deleteAcls } from './cluster-acls.ts'
 import {
   type AlterTopicConfigs,
   type Command,
@@ -276,6 +277,10 @@ export abstract class ClusterDestination implements ImageSubscriber {
 
   hasLogin(user: string): boolean {
     return this.#options.controller.image.scramCredentials.values().some(credential => credential.user === user)
+  }
+
+  async describeAccess(): Promise<AccessFacts> {
+    return accessOf(this.#options.controller.image, this.acls(), this.#options)
   }
 
   onImage(_image: MetadataImage, delta: MetadataDelta): void {

@@ -79,7 +79,8 @@ export class StandardAuthorizer implements Authorizer {
   }
 }
 
-function* aclsOf({ byPrincipal }: PatternAcls, { principal, host }: Requester): Generator<AclImage> {
+/** The entries of a pattern that apply to the requester. */
+export function* aclsOf({ byPrincipal }: PatternAcls, { principal, host }: Requester): Generator<AclImage> {
   for (const name of principal === WILDCARD_PRINCIPAL ? [WILDCARD_PRINCIPAL] : [principal, WILDCARD_PRINCIPAL])
     for (const acl of byPrincipal.get(name) ?? []) if (matchesHost(acl, host)) yield acl
 }
@@ -93,7 +94,8 @@ function matchesHost(acl: AclImage, host: string): boolean {
   return blocks.get(acl)?.contains(host) ?? false
 }
 
-function concerns({ operation, permissionType }: AclImage, requested: number): boolean {
+/** True if the entry allows or denies the requested operation. */
+export function concerns({ operation, permissionType }: AclImage, requested: number): boolean {
   if (operation === requested || operation === ALL_OPERATIONS) return true
   return permissionType === AclPermission.ALLOW && impliedBy.get(requested)?.has(operation) === true
 }

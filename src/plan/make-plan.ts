@@ -32,10 +32,11 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     scan !== undefined && scan.acls !== 'no authorizer' && !scan.usesIam
   const blocksWrites = purpose === 'migration' && hasAuthorizer(source)
   progress('Checking permissions')
-  const [ofSource, ofDestination, deniesOthers] = await Promise.all([
+  const [ofSource, ofDestination, deniesOthers, destinationAllowsEveryone] = await Promise.all([
     sourceGrants(source, blocksWrites),
     destination && choice.mode === 'client' ? destinationGrants(destination, source) : [],
     deniesAnyTopic(source),
+    destination && deniesAnyTopic(destination).then(denies => allowsEveryone(destination, denies)),
   ])
   const sourceAllowsEveryone = request.sourceAllowsEveryone ?? allowsEveryone(source, deniesOthers)
   // Without its ACLs, a source that allows access to other topics does not reveal those that it denies.
@@ -58,6 +59,7 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     syncsAcls: hasAuthorizer(source) && hasAuthorizer(destination),
     blocksWrites,
     sourceAllowsEveryone,
+    destinationAllowsEveryone,
     replicationFactor: replicationFactorOf(source, destination),
   }
   return { ...facts, findings: planFindings(facts) }

@@ -5,6 +5,7 @@ import { type Finding, type FindingStatus, finding, worstFirst } from '../core/f
 import { listed } from '../core/listed.ts'
 import { copiedTopicConfigs } from '../link/config/topic-rules.ts'
 import { withoutWriteBlocks } from '../link/tasks/acls/write-block-acls.ts'
+import { accessFindings } from './access-findings.ts'
 import type { Plan } from './plan.ts'
 import { mayHaveGaps } from './scan/source-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
@@ -34,6 +35,7 @@ export function planFindings(plan: Facts): Finding[] {
     ...ofDestination(plan),
     ...ofApplications(plan),
     ...ofAccess(plan),
+    ...accessFindings(plan),
   ].sort(worstFirst)
 }
 
@@ -179,21 +181,12 @@ function ofApplications(plan: Facts): Finding[] {
 
 function ofAccess({ source, destination, syncsAcls }: Facts): Finding[] {
   const acls = withoutWriteBlocks(Array.isArray(source.acls) ? source.acls : [])
-  const principals = [...new Set(acls.map(({ principal }) => principal))].filter(
-    name => name !== 'User:*' && name !== source.principal,
-  )
   const mayHaveWideAcls =
     source.acls === undefined ||
     acls.some(({ resourceName, principal }) => resourceName === '*' && principal !== source.principal)
   const mayBeOpen =
     destination?.manager === 'Amazon MSK' || destination?.brokerConfig?.has('allow.everyone.if.no.acl.found')
   return [
-    ...about(
-      'INFO',
-      'users',
-      principals.sort(),
-      list => `Credentials and quotas do not move. Create them at the destination for ${list}.`,
-    ),
     ...when(
       acls.length > 0 && !syncsAcls,
       'WARNING',

@@ -2,12 +2,12 @@
 
 import { deepStrictEqual, match, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
+import { grantOptions } from '../core/grant-options.ts'
 import { applicationsOf } from './applications.ts'
 import { chooseMode } from './choose-mode.ts'
 import { dependenciesOf, referencedSecurity } from './client-references.ts'
 import { estimate } from './estimates.ts'
 import { earlierNodeId } from './files/earlier-files.ts'
-import { grantOptions } from './files/grant-script.ts'
 import { propertiesText } from './files/node-properties.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'

@@ -1,11 +1,11 @@
 /** What `lockstep plan` has found and decided. */
 import type { Finding } from '../core/findings.ts'
+import type { Grant } from '../core/grant-options.ts'
 import type { Applications } from './applications.ts'
 import type { ModeChoice } from './choose-mode.ts'
 import type { Estimates } from './estimates.ts'
 import type { NodeAddress, PlanRequest } from './plan-request.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
-import type { Grant } from './scan/missing-grants.ts'
 import type { SourceScan } from './scan/source-scan.ts'
 
 export interface Plan {
@@ -27,6 +27,7 @@ export interface Plan {
   readonly blocksWrites: boolean
   /** Undefined if it is unknown. */
   readonly sourceAllowsEveryone: boolean | undefined
+  readonly destinationAllowsEveryone: boolean | undefined
   /** Undefined if the destination's default suffices. */
   readonly replicationFactor: number | undefined
   readonly findings: readonly Finding[]

@@ -1,4 +1,4 @@
-/** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets, producers and SCRAM users. */
+/** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets, producers, users and quotas. */
 
 import { describeAcls, exactFilter } from '../client/acl-requests.ts'
 import type { BrokerClient } from '../client/broker-client.ts'
@@ -7,11 +7,11 @@ import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../client/partitio
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { perBroker } from '../client/shared-requests.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../client/source-error-of.ts'
-import { type AclBinding, type SourceAdmin, SourceError } from '../link/ports/index.ts'
+import { describeClientQuotas, describeScramUsers } from '../client/user-requests.ts'
+import { type AclBinding, type ClientQuota, type SourceAdmin, SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { CreateAclsApi } from '../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
-import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describe-user-scram-credentials.ts'
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 
 const ALTER = 7
@@ -31,7 +31,8 @@ export function sourceAdmin({ pool, brokers: client, timeout }: KafkaClient): So
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
     lastTimestamps: (topics, signal) => timeout.run(stop => lastTimestamps(pool, topics, stop), signal),
     ownUserNames: () => pool.userNames(),
-    scramUsers: signal => timeout.run(stop => scramUsers(pool, stop), signal),
+    scramUsers: signal => timeout.run(stop => pool.sendToAny(to => describeScramUsers(to, stop), stop), signal),
+    clientQuotas: signal => timeout.run(stop => clientQuotas(pool, stop), signal),
   }
 }
 
@@ -140,12 +141,17 @@ async function lastTimestamps(
   return timestamps
 }
 
-async function scramUsers(pool: BrokerPool, signal: AbortSignal): Promise<string[]> {
-  const { response } = await pool.sendToAny(
-    // An empty list also means all users. Kafka never responds if it refuses a request whose list is null.
-    broker => broker.send(DescribeUserScramCredentialsApi, { users: [] }, { signal }),
-    signal,
-  )
-  check(response, 'describing SCRAM users')
-  return response.results.map(({ user }) => user)
+/**
+ * The relay of a source-initiated link from before this request closes the connection. On a shared connection, that
+ * would fail other requests too.
+ */
+async function clientQuotas(pool: BrokerPool, signal: AbortSignal): Promise<ClientQuota[]> {
+  const connection = await pool.connectToBootstrap(signal)
+  try {
+    return await describeClientQuotas(connection, signal)
+  } catch (error) {
+    throw sourceErrorOf(error)
+  } finally {
+    connection.close()
+  }
 }

@@ -201,3 +201,19 @@ test('long work goes on while any bootstrap server responds, or while responses 
   const fetching = busy.whileResponding(() => sleep(clock, 15_000).then(() => 'done'))
   assert.equal(await during(until, fetching), 'done')
 })
+
+// The relay of an earlier release advertises the broker's APIs, and closes the connection at one that it does not know.
+test('a source that closes the connection at DescribeClientQuotas fails no other request', async t => {
+  const { kafka, open, until } = await startBench(t)
+  const source = open({})
+  const { signal } = new AbortController()
+  kafka.addTopic('orders', [1])
+  const send = () => source.listOffsets('orders', [0], { spec: 'latest', isolation: 'read_uncommitted' })
+  await during(until, send())
+  const server = kafka.brokers.get(1)?.server ?? assert.fail()
+  await until(() => server.connectionCount === 1)
+  await assert.rejects(during(until, source.admin.clientQuotas(signal)), { failure: 'tcp' })
+  await until(() => server.connectionCount <= 1)
+  assert.equal(server.connectionCount, 1, 'the shared connection is still open')
+  assert.equal((await during(until, send())).get(0), 0)
+})

@@ -16,6 +16,7 @@ import { DescribeAclsApi } from '../protocol/messages/29-describe-acls.ts'
 import { CreateAclsApi } from '../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../protocol/messages/31-delete-acls.ts'
 import { DescribeConfigsApi } from '../protocol/messages/32-describe-configs.ts'
+import { DescribeClientQuotasApi } from '../protocol/messages/48-describe-client-quotas.ts'
 import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describe-user-scram-credentials.ts'
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import { DescribeProducersApi } from '../protocol/messages/61-describe-producers.ts'
@@ -48,6 +49,7 @@ export const sourceApis: ReadonlyMap<number, SourceApi> = new Map<number, Source
   [CreateAclsApi.key, { writes: true }],
   [DeleteAclsApi.key, { writes: true }],
   [DescribeConfigsApi.key, { neededVersion: 1 }],
+  [DescribeClientQuotasApi.key, {}],
   [DescribeUserScramCredentialsApi.key, {}],
   [DescribeClusterApi.key, {}],
   [DescribeProducersApi.key, {}],

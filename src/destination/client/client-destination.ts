@@ -2,6 +2,7 @@
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionOf } from '../../client/topic-directory.ts'
+import { describeClientQuotas, describeScramUsers } from '../../client/user-requests.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { DeletionLog } from '../../core/deletion-log.ts'
 import { condition } from '../../core/health-reasons.ts'
@@ -10,7 +11,14 @@ import type { Random } from '../../core/random.ts'
 import { isRepartitionTopic } from '../../core/repartition-topics.ts'
 import { SourceError } from '../../core/source-error.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { type DestinationAdapter, MirrorLogConflict, type NodeLog, type PlannedMirror } from '../../link/ports/index.ts'
+import {
+  type AccessFacts,
+  type DestinationAdapter,
+  MirrorLogConflict,
+  type NodeLog,
+  type PlannedMirror,
+  unread,
+} from '../../link/ports/index.ts'
 import { missingPermission } from '../../metadata/missing-permission.ts'
 import {
   type AppenderOptions,
@@ -19,6 +27,7 @@ import {
   openAppender,
 } from './append/open-appender.ts'
 import type { ClientAppender, FillPolicy, WriterTopics } from './append/writer-ports.ts'
+import { sendToAny } from './cache/admin-requests.ts'
 import { ClusterCache } from './cache/cluster-cache.ts'
 import { controllerCheck } from './cache/controller-check.ts'
 import { StateBrokers } from './cache/state-brokers.ts'
@@ -219,6 +228,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     acls: () => fence.acls.intended(),
     refreshAcls: () => fence.acls.refresh(),
     hasLogin: user => cache.facts.scramUsers.has(user),
+    describeAccess: () => describeAccess(parts),
     createTopic: (request, how) => admin.create(request, how),
     refusalWithoutFence: async () => undefined,
     createPartitions: (topicId, count) => admin.grow(topicId, count),
@@ -235,6 +245,15 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       await appender.close()
     },
   }
+}
+
+async function describeAccess({ client, fence }: Parts): Promise<AccessFacts> {
+  const [acls, scramUsers, quotas] = await Promise.all([
+    fence.acls.describe(),
+    sendToAny(client, describeScramUsers).catch(unread),
+    sendToAny(client, describeClientQuotas).catch(unread),
+  ])
+  return { ...acls, scramUsers, quotas }
 }
 
 async function likelyPrincipalsOf(client: KafkaClient): Promise<string[]> {

@@ -56,6 +56,8 @@ export class FakeCluster {
   /** Names of topics whose logs cannot be looked at now. */
   readonly unreachable = new Set<string>()
   acls: ClusterAcls = { kind: 'acls', acls: [] }
+  /** Only the comparison of access sees it. */
+  deniesWithoutAcl = false
   /** Groups of this cluster: offsets by topic/partition, and whether members hold the group. */
   readonly groups: FakeGroups = new Map()
   readonly shareGroups: FakeGroups = new Map()
@@ -241,6 +243,16 @@ export class FakeCluster {
           ),
         ),
       hasLogin: user => user === 'known',
+      describeAccess: async () => ({
+        rules:
+          this.acls.kind === 'acls'
+            ? { allowsIfNoAcl: !this.deniesWithoutAcl, ...this.acls }
+            : { kind: 'no-authorizer' },
+        scramUsers: new Map([['known', [1]]]),
+        quotas: [],
+        ownPrincipals: [],
+        usesIam: false,
+      }),
       groups: { ...readableGroups(this.groups), retentionMs: 10 * 60_000 },
       shareGroups: readableGroups(this.shareGroups),
       groupConfigs: async groupIds => this.groupConfigs.read(groupIds),

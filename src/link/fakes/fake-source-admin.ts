@@ -1,6 +1,6 @@
 /** The administrative requests of a fake source with two brokers. */
 import { aclText } from '../ports/acl-names.ts'
-import type { AclBinding, ClusterAcls, SourceAdmin } from '../ports/index.ts'
+import type { AclBinding, ClientQuota, ClusterAcls, ScramUsers, SourceAdmin } from '../ports/index.ts'
 import type { FakeSourcePartition } from './fake-source-partition.ts'
 
 interface Source {
@@ -67,8 +67,12 @@ export class FakeSourceAdmin implements SourceAdmin {
     return this.ownUsers
   }
 
-  async scramUsers(): Promise<string[]> {
-    return this.users
+  async scramUsers(): Promise<ScramUsers> {
+    return new Map(this.users.map(user => [user, [1]]))
+  }
+
+  async clientQuotas(): Promise<ClientQuota[]> {
+    return []
   }
 
   async #replace(removed: readonly AclBinding[], added: readonly AclBinding[]): Promise<void> {

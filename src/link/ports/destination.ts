@@ -7,6 +7,7 @@
 import type { GroupConfigResults } from '../../core/group-config-result.ts'
 import type { Condition, HealthCode } from '../../core/health-reasons.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { AccessFacts } from './access-ports.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'
 import type { ExternalFence, FenceAcl, FenceAdmin, Takeover } from './fence-ports.ts'
@@ -105,6 +106,8 @@ export interface Destination {
   refreshAcls(): Promise<void>
   /** True if the user has SCRAM credentials in this cluster. */
   hasLogin(user: string): boolean
+  /** Reads the cluster now, and never rejects. The ACLs are those that `acls` returns. */
+  describeAccess(): Promise<AccessFacts>
 }
 
 /** The changes by which a deposed link coordinator could interfere with its successor. */

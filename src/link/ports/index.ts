@@ -3,6 +3,7 @@
 export * from '../../core/cluster-metadata.ts'
 export * from '../../core/secret-box.ts'
 export * from '../../core/source-error.ts'
+export * from './access-ports.ts'
 export { coversName } from './acl-names.ts'
 export * from './acl-ports.ts'
 export * from './appender.ts'

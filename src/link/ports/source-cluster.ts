@@ -2,6 +2,7 @@
 
 import type { EndsQuery, OffsetSpec, SourceBroker, SourceTopic, TopicEnds } from '../../core/cluster-metadata.ts'
 import type { ForwardedBatch, ForwardResult } from '../../core/produce-forwarding.ts'
+import type { ClientQuota, ScramUsers } from './access-ports.ts'
 import type { AclBinding, ClusterAcls } from './acl-ports.ts'
 import type { IsolationLevel } from './appender.ts'
 import type { EpochEnd, SourceFetcher } from './fetch-sink.ts'
@@ -123,7 +124,7 @@ export interface SourceProducer {
   send(topic: Pick<SourceTopic, 'name' | 'topicId'>, batch: ForwardedBatch, signal: AbortSignal): Promise<ForwardResult>
 }
 
-/** The administrative requests that only a cutover sends to a source. Every method rejects with SourceError. */
+/** The administrative requests that only a cutover or a comparison sends to a source. Every method rejects with SourceError. */
 export interface SourceAdmin {
   /** Whether the link's principal has Alter on the cluster. Undefined if the source does not report it. */
   mayAlterAcls(signal: AbortSignal): Promise<boolean | undefined>
@@ -144,5 +145,6 @@ export interface SourceAdmin {
   lastTimestamps(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<bigint, number>>
   /** The users that the link authenticates as, without `User:`. Empty if its credentials do not reveal one. */
   ownUserNames(): Promise<readonly string[]>
-  scramUsers(signal: AbortSignal): Promise<readonly string[]>
+  scramUsers(signal: AbortSignal): Promise<ScramUsers>
+  clientQuotas(signal: AbortSignal): Promise<readonly ClientQuota[]>
 }

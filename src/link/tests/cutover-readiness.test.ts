@@ -13,7 +13,7 @@ import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
 import { type AclBinding, SourceError } from '../ports/index.ts'
-import { allowEveryone, denyWrites } from '../tasks/acls/write-block-acls.ts'
+import { allowEveryone, denyWrites, markerOf } from '../tasks/acls/write-block-acls.ts'
 
 const selection = { pattern: '.*' }
 const autoCreating = {
@@ -341,6 +341,7 @@ test("the destination's warnings about a handover reach both dry runs and the re
 
 test("the link's own user passes a strict check, unless applications share it", async () => {
   const fixture = await mirroring()
+  fixture.cluster.deniesWithoutAcl = true
   const read = { ...allowEveryone('orders'), principal: 'User:link', operation: 3 }
   const alter = { ...read, resourceType: 4, resourceName: 'kafka-cluster', operation: 7 }
   fixture.source.acls = {
@@ -352,11 +353,12 @@ test("the link's own user passes a strict check, unless applications share it", 
   deepEqual([own.ready, own.of('acls')], [true, ''])
   match(own.of('users'), /^INFO User:link: The link authenticates as this user/)
   fixture.source.acls = { kind: 'acls', acls: [read, { ...read, operation: 4 }] }
-  match((await report(fixture)).of('acls', 'users'), /lacks ALLOW READ.*lacks ALLOW WRITE.*WARNING User:link: .*SCRAM/s)
+  match((await report(fixture)).of('acls', 'users'), /User:link loses Read, Write .*WARNING User:link: .*SCRAM/s)
 })
 
 test('a link that forwards is expected to have WRITE at the source, and is reported without it', async () => {
   const fixture = await mirroring()
+  fixture.cluster.deniesWithoutAcl = true
   const enable = [{ name: FORWARDING_KEY, operation: 'SET' as const, value: 'true' }]
   await fixture.engine.alterLinkConfigs('west', enable, { validateOnly: false })
   fixture.source.acls = { kind: 'acls', acls: [{ ...allowEveryone('orders'), principal: 'User:link', operation: 4 }] }
@@ -633,3 +635,38 @@ for (const [cause, operation, acls, advice] of denials)
       equal(String(text).includes('Grant'), advice === EITHER, String(text))
     }
   })
+
+test('a lockout stops a cutover before it blocks writes, unless the operator accepts it', async () => {
+  const fixture = await mirroring()
+  fixture.cluster.deniesWithoutAcl = true
+  commitAtSource(fixture, 'billing', { 'orders/0': 10 })
+  const request = { selection, blockWrites: true, sourceAllowsEveryone: true, quietPeriodMs: 1000 }
+  await rejects(during(fixture, fixture.engine.cutovers.begin('west', request)), /need no ACL .* topic orders/)
+  deepEqual(fixture.source.admin.acls, [])
+  match((await report(fixture, request)).of('acls'), /^FAILED topics: .*\n\w+ groups: .* the group billing,/)
+  await during(fixture, fixture.engine.cutovers.begin('west', { ...request, allowLockout: true }))
+  await run(fixture, 4)
+  equal(status(fixture), 'STOPPED')
+})
+
+test("neither the write block nor the fence's ACLs count as access", async () => {
+  const fixture = new EngineFixture()
+  fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+  await mirroring(syncing, fixture)
+  const both = [allowEveryone('orders'), denyWrites('orders')]
+  fixture.cluster.acls = { kind: 'acls', acls: both }
+  fixture.source.acls = { kind: 'acls', acls: [...both, ...both.map(markerOf)] }
+  equal((await report(fixture, { sourceAllowsEveryone: true })).of('acls'), '')
+  // With another ACL, the topic is no longer open once the fence has gone.
+  fixture.cluster.acls = {
+    kind: 'acls',
+    acls: [...both, { ...allowEveryone('orders'), principal: 'User:ui', operation: 8 }],
+  }
+  match((await report(fixture, { sourceAllowsEveryone: true })).of('acls'), /^FAILED topics: /)
+})
+
+test('access at a source that is down is unknown', async () => {
+  const fixture = await mirroring()
+  fixture.source.failure = { failure: 'tcp', message: 'refused' }
+  match((await report(fixture)).of('acls'), /^WARNING source: Who may use the source is unknown.*refused\.$/)
+})

@@ -1,42 +1,15 @@
 /** The `kafka-acls` commands that add the missing permissions, and those that revoke them. */
-import { operationWord, shellWord } from '../../core/shell-words.ts'
+import { grantOptions } from '../../core/grant-options.ts'
+import { shellWord } from '../../core/shell-words.ts'
 import type { Plan } from '../plan.ts'
 import type { ClusterScan } from '../scan/cluster-scan.ts'
-import type { Grant } from '../scan/missing-grants.ts'
 
 export const SIDES = ['source', 'destination'] as const
 export type Side = (typeof SIDES)[number]
 
-const NAMES_PER_COMMAND = 100
-
 /** The clusters at which ACLs are missing. IAM policies take their place. */
 export const sidesToGrant = (plan: Plan): Side[] =>
   SIDES.filter(side => plan.grants[side].length > 0 && !plan[side]?.usesIam)
-
-/** The options that select operations and resources. Grants that differ only in their name share a command. */
-export function grantOptions(grants: readonly Grant[]): string[] {
-  const alike = Map.groupBy(
-    grants,
-    ({ resource, patternType, operations }) => `${resource} ${patternType} ${operations}`,
-  )
-  const commands = [...alike.values()].flatMap(same => [
-    ...Map.groupBy(same, (_, index) => Math.floor(index / NAMES_PER_COMMAND)).values(),
-  ])
-  return commands.map(same => {
-    const { resource, patternType, operations } = same[0] as Grant
-    const option = `--${resource.toLowerCase().replace('_', '-')}`
-    return [
-      ...operations.flatMap(operation => ['--operation', operationWord(operation)]),
-      // A name that starts with a dash would be taken for an option.
-      ...same.flatMap(({ name }) =>
-        resource === 'CLUSTER' ? [option] : name.startsWith('-') ? [`${option}=${name}`] : [option, name],
-      ),
-      ...(patternType === 'PREFIXED' ? ['--resource-pattern-type', 'prefixed'] : []),
-    ]
-      .map(shellWord)
-      .join(' ')
-  })
-}
 
 export const adminFileOf = (side: Side): string => `${side.toUpperCase()}_ADMIN_FILE`
 

@@ -60,6 +60,7 @@ export function runbook(plan: Plan, files: PlanFiles): string {
     ...brokerFileStep(writing),
     startStep(writing),
     linkStep(writing),
+    ...accessStep(writing),
     ...(isMigration ? [cutoverStep(writing), finishStep(writing)] : recoverySteps(writing)),
   ]
   const care = findings.map(
@@ -153,6 +154,16 @@ function linkStep({ plan, lockstep, file }: Writing): Step {
         : ''),
   ]
   return { title: 'Create the link', parts }
+}
+
+function accessStep({ plan }: Writing): Step[] {
+  const commands = plan.findings.flatMap(({ status, commands = [] }) => (status === 'INFO' ? [] : commands))
+  if (commands.length === 0) return []
+  const parts = [
+    `Set ${adminFileOf('destination')}. For each application, set PRINCIPAL to its \`User:NAME\`, and keep only the names that it uses.`,
+    block(...commands),
+  ]
+  return [{ title: 'Grant the applications access', parts }]
 }
 
 function cutoverStep({ plan, lockstep }: Writing): Step {

@@ -3,8 +3,11 @@ import type { Acl } from '../../client/acl-requests.ts'
 import { checked } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { sourceErrorOf } from '../../client/source-error-of.ts'
+import { describeClientQuotas, describeScramUsers } from '../../client/user-requests.ts'
 import type { SourceBroker } from '../../core/cluster-metadata.ts'
+import { sendToAny } from '../../destination/client/cache/admin-requests.ts'
 import { OPERATIONS_OMITTED } from '../../destination/client/cache/cluster-facts.ts'
+import { type AccessFacts, unread } from '../../link/ports/index.ts'
 import { AclPattern } from '../../metadata/acl.ts'
 import { AclResource } from '../../metadata/authorizer.ts'
 import { ConfigSource } from '../../metadata/config-resolution.ts'
@@ -33,6 +36,8 @@ export interface ClusterScan {
   readonly acls: readonly Acl[] | 'no authorizer' | undefined
   /** The cluster has denied DescribeAcls. Any other failure also leaves `acls` undefined. */
   readonly deniesAcls: boolean
+  readonly scramUsers: AccessFacts['scramUsers']
+  readonly quotas: AccessFacts['quotas']
   /** The authorized operations on the cluster, as bits. */
   readonly operations: number | undefined
   /** The effective configs of one broker. */
@@ -62,13 +67,15 @@ export const orUnknown = <T>(read: Promise<T>): Promise<T | undefined> => read.c
 export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
   const { kafka } = access.cluster
   const { clusterId, brokers } = await kafka.pool.metadata([])
-  const [topics, acls, operations, brokerConfig, metadataVersion, users] = await Promise.all([
+  const [topics, acls, operations, brokerConfig, metadataVersion, users, scramUsers, quotas] = await Promise.all([
     describeTopics(kafka, null),
     readAcls(kafka),
     orUnknown(clusterOperations(kafka)),
     orUnknown(describeBroker(access, brokers[0]?.id ?? -1)),
     orUnknown(featureLevel(kafka, 'metadata.version')),
     kafka.pool.userNames(),
+    sendToAny(kafka, describeScramUsers).catch(unread),
+    sendToAny(kafka, describeClientQuotas).catch(unread),
   ])
   const usesIam = [...access.security.values()].some(value => /AWS_MSK_IAM|IAMOAuthBearer/.test(value))
   const usesSasl = /^SASL/i.test(access.security.get('security.protocol') ?? '')
@@ -85,6 +92,8 @@ export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
     brokers,
     topics,
     ...acls,
+    scramUsers,
+    quotas,
     operations,
     brokerConfig,
     metadataVersion,

@@ -8,6 +8,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { checkGrant } from '../../core/evidence.ts'
 import type { NamePattern } from '../../core/filter-edits.ts'
+import type { Grant } from '../../core/grant-options.ts'
 import { deniedOperations } from '../../destination/client/cache/topic-permissions.ts'
 import { isSelected, matches, type NameFilter } from '../../link/config/name-filters.ts'
 import { isNeverMirrored } from '../../link/config/topic-rules.ts'
@@ -19,11 +20,6 @@ import { missingOnGroup, missingOnTransactionalId } from '../../node/client/chec
 import { DescribeGroupsApi } from '../../protocol/messages/15-describe-groups.ts'
 import { type ClusterScan, describeTopics, knownAcls } from './cluster-scan.ts'
 import type { SourceScan } from './source-scan.ts'
-
-export interface Grant extends NamePattern {
-  readonly resource: 'TOPIC' | 'GROUP' | 'TRANSACTIONAL_ID' | 'CLUSTER'
-  readonly operations: readonly AclOperationName[]
-}
 
 /** The denied operations of each name, in order. */
 type Denials = (names: readonly string[]) => Promise<(readonly AclOperationName[])[]>

@@ -1,5 +1,5 @@
 /** Runs the link's preflight checks against the source, and takes an inventory of what the link would copy. */
-import { mapBounded } from '../../core/bounded-work.ts'
+import { mapAll, mapBounded } from '../../core/bounded-work.ts'
 import { systemClock } from '../../core/clock.ts'
 import type { Finding } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
@@ -28,6 +28,8 @@ export interface SourceScan extends ClusterScan {
   readonly leftOut: readonly string[]
   /** Undefined if the list is incomplete. */
   readonly groups: readonly SourceGroup[] | undefined
+  /** Those that write to the selection, and that the principal may describe. */
+  readonly transactionalIds: readonly string[]
   /** Of the topics that may have the most offset gaps. */
   readonly samples: readonly SourceSample[]
 }
@@ -79,6 +81,8 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       inventoryOf(scan, topics, request.sampleMs),
       orUnknown(source.listGroups()),
     ])
+    const transactional = selected.filter(({ isTransactional }) => isTransactional)
+    const writers = await mapAll(transactional, ({ name }) => orUnknown(source.transactionalWriters(name)))
     progress('Sampling offset gaps')
     return {
       ...scan,
@@ -90,6 +94,7 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       selected,
       leftOut: matching.map(({ name }) => name).filter(isLeftOutOfAutoCreate),
       groups: listing?.problem ? undefined : listing?.groups.filter(({ groupId }) => isSelected(groupFilters, groupId)),
+      transactionalIds: [...new Set(writers.flatMap(found => found?.transactionalIds ?? []))],
       samples: request.destination ? await sampleGaps(source, selected) : [],
     }
   } finally {

@@ -90,6 +90,7 @@ const requestOf = (body: CutoverBody): CutoverRequest => ({
   selection: body.mirror_topic_names ? selectionOf(body) : { pattern: body.mirror_topic_name_pattern ?? '.*' },
   blockWrites: body.block_writes,
   sourceAllowsEveryone: body.source_allows_everyone,
+  allowLockout: body.allow_lockout,
   strict: body.strict,
   maxLagMs: body.max_lag_ms,
   quietPeriodMs: body.quiet_period_ms,

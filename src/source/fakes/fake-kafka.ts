@@ -38,6 +38,7 @@ const API_RANGES: readonly (readonly [number, number, number])[] = [
   [23, 2, 4],
   [32, 1, 4],
   [41, 1, 3],
+  [48, 0, 1],
   [60, 0, 2],
 ]
 
@@ -135,6 +136,8 @@ export class FakeKafka implements FetchableCluster {
           return this.#log('ListOffsets', brokerId, this.#offsets(request, brokerId))
         case 23:
           return this.#log('OffsetForLeaderEpoch', brokerId, this.#epochEnds(request, brokerId))
+        case 48:
+          throw new Error('DescribeClientQuotas closes the connection')
         case 32:
           return this.#log('DescribeConfigs', brokerId, this.#configs(apiVersion, body, brokerId))
         default:

@@ -5,11 +5,19 @@ import { cutoverBody, draftProblem, EMPTY_DRAFT } from './cutover-draft.ts'
 
 test('empty fields leave the defaults to the node, and seconds become milliseconds', () => {
   deepEqual(cutoverBody({ ...EMPTY_DRAFT, allowsEveryone: 'true' }, ''), { block_writes: false, strict: false })
-  const draft = { blockWrites: true, strict: true, allowsEveryone: 'false', timeout: ' 30 ', quietPeriod: '0.5' }
+  const draft = {
+    blockWrites: true,
+    strict: true,
+    allowLockout: true,
+    allowsEveryone: 'false',
+    timeout: ' 30 ',
+    quietPeriod: '0.5',
+  }
   equal(draftProblem(draft), undefined)
   deepEqual(cutoverBody(draft, 'o.*'), {
     block_writes: true,
     strict: true,
+    allow_lockout: true,
     mirror_topic_name_pattern: 'o.*',
     source_allows_everyone: false,
     timeout_ms: 30_000,

@@ -5,6 +5,7 @@ import type { CutoverBody } from '../../rest/schemas/cutover.ts'
 export interface CutoverDraft {
   readonly blockWrites: boolean
   readonly strict: boolean
+  readonly allowLockout: boolean
   readonly allowsEveryone: string
   readonly timeout: string
   readonly quietPeriod: string
@@ -13,6 +14,7 @@ export interface CutoverDraft {
 export const EMPTY_DRAFT: CutoverDraft = {
   blockWrites: false,
   strict: false,
+  allowLockout: false,
   allowsEveryone: '',
   timeout: '',
   quietPeriod: '',
@@ -34,6 +36,7 @@ export function cutoverBody(draft: CutoverDraft, pattern: string): CutoverBody {
   return {
     block_writes: blockWrites,
     strict,
+    ...(draft.allowLockout && { allow_lockout: true }),
     ...(pattern !== '' && { mirror_topic_name_pattern: pattern }),
     ...(blockWrites && allowsEveryone !== '' && { source_allows_everyone: allowsEveryone === 'true' }),
     ...(timeoutMs !== undefined && { timeout_ms: timeoutMs }),

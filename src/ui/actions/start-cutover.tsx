@@ -93,7 +93,7 @@ interface OptionsProps {
 }
 
 function Options({ draft, change }: OptionsProps) {
-  const flag = (key: 'blockWrites' | 'strict', label: string) => (
+  const flag = (key: 'blockWrites' | 'strict' | 'allowLockout', label: string) => (
     <label class="check">
       <input type="checkbox" checked={draft[key]} onClick={() => change({ [key]: !draft[key] })} />
       {label}
@@ -110,6 +110,7 @@ function Options({ draft, change }: OptionsProps) {
       />
       <div class="stack tight whole">
         {flag('strict', 'Treat warnings as failures')}
+        {flag('allowLockout', 'Proceed although clients that need no ACL at the source lose their access')}
         {flag('blockWrites', 'Block producers at the source with a DENY ACL')}
       </div>
       {draft.blockWrites ? (

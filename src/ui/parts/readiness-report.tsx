@@ -63,6 +63,12 @@ function Check({ check: { name, status, findings } }: { readonly check: Readines
         {shown.map(finding => (
           <p key={`${finding.subject} ${finding.message}`} class={finding.status === 'FAILED' ? 'bad-text' : ''}>
             <code>{finding.subject}</code>: {finding.message}
+            {finding.commands?.map(command => (
+              <span key={command}>
+                <br />
+                <code>{command}</code>
+              </span>
+            ))}
           </p>
         ))}
         {shown.length < findings.length ? (

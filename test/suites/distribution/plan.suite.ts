@@ -9,6 +9,8 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
 import { renderChart } from '../../../scripts/chart/helm.ts'
+import type { ReadinessData } from '../../../src/rest/schemas/cutover.ts'
+import type { ClientSecurity } from '../../support/clients/client-record.ts'
 import { javaProperties } from '../../support/clients/client-security.ts'
 import { blocksOf } from '../../support/documents/command-blocks.ts'
 import { DocumentShell } from '../../support/documents/document-shell.ts'
@@ -22,6 +24,7 @@ import { Opened } from '../../support/opened.ts'
 import { writeProperties } from '../../support/properties-file.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
+import { changeAccess } from '../../support/security/changed-access.ts'
 import { Credentials } from '../../support/security/credentials.ts'
 import { allow, SCRAM_USERS, scramAuth, securedProperties } from '../../support/security/secured-cluster.ts'
 
@@ -37,6 +40,7 @@ let destination: KafkaCluster
 let there: TopicSide
 let here: TopicSide
 let sideAs: (cluster: KafkaCluster, user: string) => TopicSide
+let authOf: (user: string) => ClientSecurity
 let shell: DocumentShell
 let folder: string
 
@@ -51,12 +55,12 @@ before(async () => {
   }
   const started = await opened.all([
     start({ 'allow.everyone.if.no.acl.found': 'true' }),
-    start({}),
+    start({ 'delegation.token.secret.key': 'token-key' }),
     JavaDriver.start({ version }),
   ] as const)
   ;[source, destination] = started
-  sideAs = ({ bootstrap }, user) =>
-    new TopicSide(started[2], { bootstrap, dataDirectory: '', auth: scramAuth(credentials, user) })
+  authOf = user => scramAuth(credentials, user)
+  sideAs = ({ bootstrap }, user) => new TopicSide(started[2], { bootstrap, dataDirectory: '', auth: authOf(user) })
   ;[there, here] = [sideAs(source, 'admin'), sideAs(destination, 'admin')]
 
   folder = await mkdtemp(join(tmpdir(), 'lockstep-plan-'))
@@ -76,7 +80,9 @@ before(async () => {
   })
   const tool = `java ${quickJvm.join(' ')} -cp '${await kafkaJars(version)}/*' org.apache.kafka.tools.AclCommand`
   await writeFile(join(folder, 'kafka-acls'), `#!/bin/sh\nexec ${tool} "$@" 2> /dev/null\n`, { mode: 0o755 })
-  shell = await opened.add(DocumentShell.open(folder, {}))
+  shell = await opened.add(
+    DocumentShell.open(folder, { DESTINATION_ADMIN_FILE: 'admin.properties', PRINCIPAL: 'User:bob' }),
+  )
 
   const topics = [...SHOP, ...APP].map(name => ({
     name,
@@ -115,13 +121,15 @@ async function nodeOption(): Promise<string> {
 
 const wordsIn = (text: string): number => text.split(/\s+/).length
 
+const isAccessStep = (command: string): boolean => command.startsWith('kafka-acls')
+
 /** Runs the blocks in order. `before` can act ahead of a command. */
 async function follow(directory: string, report: string, before: (command: string) => Promise<unknown>): Promise<void> {
   const file = join(folder, directory, 'RUNBOOK.md')
   const commandsOfRunbook = () =>
     blocksOf(file).map(({ text }) =>
       text
-        .replace(/(SOURCE|DESTINATION)_ADMIN_FILE/g, 'admin.properties')
+        .replace(/(?<!\$)(SOURCE|DESTINATION)_ADMIN_FILE/g, 'admin.properties')
         .replace('BROKER_PROPERTIES', join(destination.node(1).dataDirectory, '../server.properties')),
     )
   const read = [await readFile('README.md', 'utf8'), report]
@@ -133,7 +141,8 @@ async function follow(directory: string, report: string, before: (command: strin
     doesNotMatch(output, /Size +unknown|complete inventory|Missing permissions/)
   }
   const commands = commandsOfRunbook()
-  const count = (plansAgain ? 2 : 1) + commands.length
+  // The applications need their grants only because the two clusters have different defaults.
+  const count = (plansAgain ? 2 : 1) + commands.filter(command => !isAccessStep(command)).length
   const words = wordsIn([...read, await readFile(file, 'utf8')].join(' '))
   ok(count <= 8 && words <= 3000, `${count} commands and ${words} words`)
   for (const command of commands) {
@@ -162,6 +171,30 @@ async function assertFiles(directory: string): Promise<void> {
 }
 
 const stateOf = (side: TopicSide) => side.call('admin-security', { op: 'acls', filter: [] })
+
+/** `bob` uses the topics without an ACL at the source, until the runbook's step grants it access at the destination. */
+function accessChecks(mode: 'client' | 'joined', directory: string, mirror: string) {
+  const cutover = `lockstep cutover --link from-source --source-allows-everyone true --context ${directory}/context.json`
+  const report = async (): Promise<string> => {
+    const { checks }: ReadinessData = JSON.parse(await run(`${cutover} --dry-run -o json 2> /dev/null || true`))
+    const findings = checks.flatMap(check => check.findings)
+    return findings.map(({ status, subject, message }) => `${status} ${subject}: ${message}`).join('\n')
+  }
+  const bob = { side: sideAs(destination, 'bob'), auth: authOf('bob') }
+  return {
+    async refusesLockout(): Promise<void> {
+      const acls = await stateOf(there)
+      const output = await run(`${cutover} --block-writes --force || echo "exit $?"`)
+      match(output, /acls +FAILED +topics: Clients need no ACL.*^kafka-acls .*--topic \S.*exit 3/ms)
+      deepStrictEqual(await stateOf(there), acls)
+    },
+    changeAccess: () => changeAccess({ mode, mirror, here, bob, report }),
+    async admitsApplication(): Promise<void> {
+      await bob.side.produce(mirror, { records: [{ key: 'k', value: 'bob' }] })
+      deepStrictEqual(await bob.side.consume(mirror), await here.consume(mirror))
+    },
+  }
+}
 
 test('the report has what is there, and calls unknown what the principal cannot read', { skip }, async () => {
   const acls = await Promise.all([there, here].map(stateOf))
@@ -222,7 +255,12 @@ test('20 topics migrate in client mode with 8 commands, and no other client is l
   const report = await run(planCommand(`${toDestination('new.properties')} ${options}`))
   match(report, /Topics +at least 19\n.*Size +unknown.*Mode +client/s)
   await assertFiles('migration')
-  await follow('migration', report, async () => {})
+  const access = accessChecks('client', 'migration', 'shop.topic-1')
+  await follow('migration', report, async command => {
+    if (isAccessStep(command)) await access.refusesLockout()
+    if (command.startsWith('lockstep cutover')) await access.changeAccess()
+  })
+  await access.admitsApplication()
   for (const topic of ['shop.topic-0', 'shop.topic-19'])
     deepStrictEqual(await here.consume(topic), await there.consume(topic))
   for (const topic of SHOP) await here.produce(topic, { records: [{ value: 'new' }] })
@@ -266,12 +304,17 @@ test('a lost source fails over in joined mode with 8 commands', { skip }, async 
   match(await readFile(join(folder, 'standby/values.yaml'), 'utf8'), /nodeIdPrefix: 100$/m)
   match(await readFile(join(folder, 'standby/links.yaml'), 'utf8'), /mirror\.progress\.topics: app\.connect-offsets/)
   const expected = await Promise.all(APP.map(topic => there.consume(topic)))
+  match(report, /WARNING +The source has no ACL for the topics app\./)
+  const access = accessChecks('joined', 'standby', 'app.orders')
   await follow('standby', report, async command => {
+    if (isAccessStep(command)) await access.refusesLockout()
     await awaitCopy('standby', APP.length)(command)
+    if (command.includes('--dry-run')) await access.changeAccess()
     if (command.includes('--wait')) await source.node(1).kill()
   })
   for (const [index, topic] of APP.entries()) {
     deepStrictEqual((await here.consume(topic))[0]?.records, expected[index]?.[0]?.records)
     await here.produce(topic, { records: [{ key: 'k', value: 'new' }] })
   }
+  await access.admitsApplication()
 })

@@ -172,7 +172,8 @@ export const OPERATIONS = {
   cutover: {
     prepare: createMirror,
     trigger: writeMore,
-    command: ({ topic }) => `cutover ${topic} --link ${LINK} --force --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
+    command: ({ topic }) =>
+      `cutover ${topic} --link ${LINK} --force --allow-lockout --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
     hasDryRun: true,
     waits: true,
     assertEffect: assertStopped,
@@ -182,7 +183,7 @@ export const OPERATIONS = {
     ...FORWARDED,
     variantOf: 'cutover',
     command: ({ topic }) =>
-      `cutover ${topic} --link ${FORWARDING_LINK} --force --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
+      `cutover ${topic} --link ${FORWARDING_LINK} --force --allow-lockout --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
     assertData: (cell, round) => assertProducersContinue(cell, { ...round, mayLoseAcksOne: false }),
   },
   'forwarded-failover': {

@@ -167,7 +167,8 @@ class SimulatedSourceCluster implements SourceCluster {
     },
     lastTimestamps: async () => new Map(),
     ownUserNames: async () => [],
-    scramUsers: async () => [],
+    scramUsers: async () => new Map(),
+    clientQuotas: async () => [],
   }
 
   async #replaceAcls(removed: readonly AclBinding[], added: readonly AclBinding[], signal: AbortSignal): Promise<void> {

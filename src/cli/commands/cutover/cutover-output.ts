@@ -4,10 +4,12 @@ import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import { blockText, writableText } from '../../../rest/schemas/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
-import { printData, printRows, printText, printWarnings } from '../../output.ts'
+import { printCommands, printData, printRows, printText, printWarnings } from '../../output.ts'
 import { counted } from '../../words.ts'
 
 const FINDINGS_SHOWN = 5
+const GRANTING =
+  "To grant access, set DESTINATION to the brokers' address, ADMIN_FILE to an administrator's client file and PRINCIPAL to an application's User:NAME:"
 
 export function printReadiness(context: CommandContext, { kind: _, metadata: __, ...report }: ReadinessData): void {
   if (context.format !== 'human') return printData(context, report)
@@ -28,6 +30,13 @@ export function printReadiness(context: CommandContext, { kind: _, metadata: __,
     ],
     empty: '',
   })
+  const grants = report.checks
+    .flatMap(({ findings }) => findings)
+    .flatMap(({ status, commands = [] }) => (status === 'INFO' ? [] : commands))
+  if (grants.length > 0) {
+    printText(context.terminal, `\n${GRANTING}`)
+    printCommands(context.terminal, grants, 'with --dry-run -o json')
+  }
   if (report.ready) context.terminal.out(`\nReady to cut over ${counted(report.mirror_topic_names.length, 'topic')}.\n`)
 }
 

@@ -28,6 +28,7 @@ interface Options {
   readonly maxLag?: string
   readonly blockWrites?: boolean
   readonly sourceAllowsEveryone?: string
+  readonly allowLockout?: boolean
   readonly quietPeriod?: string
   readonly timeout?: string
   readonly status?: boolean
@@ -256,6 +257,8 @@ function bodyOf(topics: readonly string[], options: Options): CutoverOptions {
     blockWrites: options.blockWrites === true,
     strict: options.strict === true,
     sourceAllowsEveryone: allows === undefined ? undefined : allows === 'true',
+    // A node of an earlier release refuses the field.
+    allowLockout: options.allowLockout || undefined,
     maxLagMs: optionalMs('--max-lag', maxLag),
     quietPeriodMs: optionalMs('--quiet-period', quietPeriod),
     timeoutMs: optionalMs('--timeout', timeout),

@@ -9,11 +9,14 @@ import type { Clock } from '../../../core/clock.ts'
 import { listed } from '../../../core/listed.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import {
+  type AccessFacts,
+  type AccessRules,
   type AclBinding,
   type AclRefusal,
   type ClusterAcls,
   fenceAllowOf,
   NotLinkCoordinator,
+  unread,
 } from '../../../link/ports/index.ts'
 import { aclKey } from '../../../metadata/acl.ts'
 import { type AclCache, coversTopic } from '../cache/acl-cache.ts'
@@ -162,6 +165,22 @@ export class AclFence {
     const acls = [...lasting, ...withheld.map(({ acl }) => acl)]
     const allowsIfNoAcl = this.#defaults.allowsEveryone || this.#options.allowsIfNoAcl
     return { kind: 'acls', acls, ...(allowsIfNoAcl ? { allowsIfNoAcl: true } : {}) }
+  }
+
+  /** Reads the ACLs, and returns them as they will be without mirrors. */
+  async describe(): Promise<Pick<AccessFacts, 'rules' | 'ownPrincipals' | 'usesIam'>> {
+    const failure = await this.refresh().then(() => undefined, unread)
+    return { rules: failure ?? this.#rules(), ownPrincipals: this.#knownPrincipals(), usesIam: this.#usesIam }
+  }
+
+  #rules(): AccessRules {
+    const intended = this.intended()
+    if (intended.kind !== 'acls')
+      return intended.reason === undefined ? { kind: 'no-authorizer' } : unread(`it ${intended.reason}`)
+    // Until the nodes create a fence, they have not probed, and their finding is only the initial one.
+    const isProved = this.#createsFence && this.#denied.keys().length > 0 && this.#defaults.finding.kind === 'denied'
+    const allowsIfNoAcl = this.#defaults.allowsEveryone || (isProved ? false : this.#options.allowsIfNoAcl)
+    return { ...intended, allowsIfNoAcl }
   }
 
   /** Creates synced ACLs without opening a mirror to writers, or closing one to the link. */

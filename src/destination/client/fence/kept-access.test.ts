@@ -156,6 +156,18 @@ test('a super user opens no mirror to readers, unless the operator has stated th
   )
 })
 
+test('the comparison of access gets no ACL of the fence, and a default only once it is proved', async t => {
+  const rulesOf = async (destination: ClientDestination) => (await destination.describeAccess()).rules
+  const unknown = { kind: 'acls', acls: [], allowsIfNoAcl: undefined }
+  const { destination } = await start(t)
+  deepEqual(await rulesOf(destination), unknown)
+  await createMirror(destination, 'orders')
+  deepEqual(await rulesOf(destination), { ...unknown, allowsIfNoAcl: true })
+  const asSuperUser = await start(t, {}, { isBound: false })
+  await createMirror(asSuperUser.destination, 'orders')
+  deepEqual(await rulesOf(asSuperUser.destination), unknown)
+})
+
 test('a cluster that denies access without an ACL gets no probe and no grant', async t => {
   const bench = await ClientBench.start(t, { isBound: true })
   const patterns = [

@@ -57,7 +57,7 @@ test('a cutover blocks, drains, syncs and promotes, and a repeated request retur
 
 test('a completed cutover names the topics that a DENY keeps read-only on this cluster', async () => {
   const fixture = await mirroring()
-  fixture.cluster.acls = { kind: 'acls', acls: [deny] }
+  fixture.cluster.acls = { kind: 'acls', acls: [allow, deny] }
   await begin(fixture)
   await run(fixture, 4)
   deepEqual(view(fixture).readOnlyTopics, ['orders'])
@@ -283,6 +283,7 @@ test('the readiness report names what would affect clients, and only strict mode
   const fixture = await mirroring(syncing)
   fixture.source.acls = { kind: 'acls', acls: [reader, { ...reader, resourceName: 'audit' }] }
   fixture.source.admin.users = ['app', 'known']
+  fixture.cluster.deniesWithoutAcl = true
   fixture.source.topics.get('orders')?.configs.set('vendor.setting', { value: '2', overridden: true })
   commitAtSource(fixture, 'secret-group', { 'orders/0': 1, 'audit/0': 1 })
   Object.assign(partitionOf(fixture), { openSince: 3, transactionalId: 'checkout' })
@@ -300,7 +301,11 @@ test('the readiness report names what would affect clients, and only strict mode
       `INFO transactional ids: ${TRANSACTIONAL_ID_CONSEQUENCE}`,
       'INFO orders: Written by the transactional ids "checkout".',
       'WARNING orders: vendor.setting is 2 at the source and not set at the destination.',
-      "WARNING User:app: The destination lacks ALLOW READ for User:app from * on TOPIC 'orders'.",
+      'WARNING topics: User:app loses Read on the topic orders at the destination. Grant that there, or remove the ' +
+        'DENY that overrides the grant.',
+      'WARNING transactional ids: The source has no ACL for the transactional id checkout. It may allow access without ' +
+        "one, but the destination allows no client to Write. Grant the applications access. Pass the source's " +
+        'allow.everyone.if.no.acl.found as --source-allows-everyone.',
       'WARNING User:app: The user has SCRAM credentials only at the source.',
     ],
   )

@@ -45,6 +45,7 @@ import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
 import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
 import { retryWindowWarnings } from '../../views/retry-window-view.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
+import { type AccessOptions, accessFindings } from '../comparison/read-access.ts'
 import { selectedTopics } from '../mirrors/alter-mirrors.ts'
 import { promoteUnchecked, withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import {
@@ -157,8 +158,14 @@ export class Cutovers implements CutoversApi {
     const topics =
       'names' in request.selection ? request.selection.names.filter(topic => !coming.includes(topic)) : running
     const viewOf = (topic: string) => desired.mirror(link.linkId, topic) && this.#engine.describeMirror(name, topic)
+    const opened = this.#open(link, running)
+    const accessed = [
+      ...opened.mirrors,
+      ...coming.map(name => ({ mirrorTopic: name, sourceTopic: name.slice(prefix.length) })),
+    ]
     const checked = {
-      ...this.#open(link, running),
+      ...opened,
+      compareAccess: (given: AccessOptions) => accessFindings(this.#context, link.linkId, accessed, given),
       view: this.#engine.describeLink(name),
       mirrorViews: new Map(topics.map(topic => [topic, viewOf(topic)])),
       groupOffsets: this.#engine.listGroupOffsets(name),

@@ -17,8 +17,9 @@ import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
+import type { AccessFindings, AccessOptions } from '../comparison/read-access.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
-import { checkAcls, checkAlterPermission, checkUsers, checkWriteBlock } from './access-checks.ts'
+import { checkAlterPermission, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
 import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
@@ -41,6 +42,7 @@ export interface CheckedLink extends CutoverLink {
   readonly unmirrored: Promise<readonly UnmirroredTopic[]>
   /** The names of the mirrors that the cutover would create first. A dry run does not. */
   readonly coming: readonly string[]
+  compareAccess(options: AccessOptions): Promise<AccessFindings>
 }
 
 const LAG_MS_MAX = 10_000
@@ -68,7 +70,12 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
   }
   const preview = link.previewPromote({ isPoll: false })
-  const acls = link.source.describeAcls(link.signal)
+  const acls = request.blockWrites ? link.source.describeAcls(link.signal) : undefined
+  const writtenTopics = preview.then(
+    rows => rows.flatMap(row => (row.sourceLastWriteAgeMs === undefined ? [] : row.mirrorTopicName)),
+    () => [],
+  )
+  const access = link.compareAccess({ ...request, writtenTopics, signal: link.signal })
   const sourceTopics = checkSourceTopics(link).catch(error => [
     finding('WARNING', 'source', `The source topics could not be described: ${messageOf(error)}.`),
   ])
@@ -87,7 +94,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     run('lag', 'FAILED', async () => checkLag(link, request.maxLagMs ?? LAG_MS_MAX, await preview)),
     run('producers', 'WARNING', async () => {
       const rows = await preview
-      const blocks = request.blockWrites === true && (await acls).kind === 'acls'
+      const blocks = (await acls)?.kind === 'acls'
       const mayShrink =
         blocks && request.quietPeriodMs === undefined && rows.some(row => row.sourceLastWriteAgeMs !== undefined)
       return [...checkProducers(rows), ...checkQuietPeriod(link, limits, mayShrink)]
@@ -104,11 +111,11 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...(await Promise.all([checkReleases(link), checkConfigs(link)])).flat(),
       ...checkRetention(await preview.catch(() => [])),
     ]),
-    run('acls', 'WARNING', async () => checkAcls(link, await acls)),
-    run('users', 'WARNING', async () => checkUsers(link, await acls)),
+    run('acls', 'WARNING', async () => (await access).acls),
+    run('users', 'WARNING', async () => (await access).users),
     // The dry run of the promote has run a round of schema sync.
     ...(link.schemas.isEnabled ? [run('schemas', 'FAILED', () => preview.then(() => checkSchemas(link)))] : []),
-    ...(request.blockWrites
+    ...(acls
       ? [
           run('write-block', 'FAILED', async () => [
             ...checkWriteBlock(link, await acls, request),

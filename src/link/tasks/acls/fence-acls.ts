@@ -93,6 +93,24 @@ export function operatorAclsOf({ desired, destination }: Parts, topic: string): 
   return present.filter(name => !synced.includes(name) && !isWriteBlock(ENTRIES[name](topic), markers))
 }
 
+/** The ACLs of this cluster once these mirrors have stopped. Only a fence with `forwarding` has entries among them. */
+export function afterRelease(
+  { desired, destination: { fence } }: Parts,
+  mirrors: readonly MirrorRecord[],
+  acls: readonly AclBinding[],
+): readonly AclBinding[] {
+  if (!fence?.forwarding) return acls
+  const created: readonly FenceAcl[] = fence.forwarding.lacksAllow() ? ['deny'] : ['allow', 'deny']
+  const removed = mirrors
+    .filter(record => record.state !== 'STOPPED' && !isReleased(fence, record))
+    .flatMap(record => {
+      const kept = keptFenceAcls(desired, record)
+      return created.filter(name => !kept.includes(name)).map(name => aclText(ENTRIES[name](record.mirrorTopic)))
+    })
+  const texts = new Set(removed)
+  return acls.filter(acl => !texts.has(aclText(acl)))
+}
+
 /** The obsolete ALLOW entries that a fence has created. An equal one that an operator had before is not among them. */
 export function obsoleteFenceAllows({ desired, destination }: Parts): AclBinding[] {
   const isOfOperator = (topic: string): boolean =>

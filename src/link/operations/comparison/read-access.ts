@@ -1,0 +1,195 @@
+/** Reads from both clusters who may use a link's topics, groups and transactional ids, and compares that. */
+import { mapAll } from '../../../core/bounded-work.ts'
+import type { CutoverSettings } from '../../../core/cutover-settings.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { Finding } from '../../api/cutover-api.ts'
+import { compareAccess, type UsedResource, unknownAccess } from '../../comparison/compare-access.ts'
+import { compareUnmoved } from '../../comparison/compare-unmoved.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { groupPrefixOf } from '../../config/topic-rules.ts'
+import { type AccessFacts, type AccessRules, type SourceCluster, unread } from '../../ports/index.ts'
+import { fencedWritersOf } from '../../remote/status/source-chain.ts'
+import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
+import { lateBlocksOf } from '../../state/records/cutover-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
+import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'
+import { withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
+import { groupKinds } from '../../tasks/groups/group-kinds.ts'
+import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
+type Topics = readonly Pick<MirrorRecord, 'sourceTopic' | 'mirrorTopic'>[]
+
+export interface AccessOptions extends Pick<CutoverSettings, 'sourceAllowsEveryone' | 'allowLockout'> {
+  /** The mirror topics whose source is known to receive writes. */
+  readonly writtenTopics?: Promise<readonly string[]>
+  readonly signal: AbortSignal
+}
+
+export interface AccessFindings {
+  readonly acls: Finding[]
+  /** SCRAM users and client quotas. */
+  readonly users: Finding[]
+}
+
+/** The resources that could be found, and why others may be missing. */
+interface Found {
+  readonly resources: readonly UsedResource[]
+  readonly problem?: unknown
+}
+
+interface Reading {
+  readonly source: SourceCluster
+  readonly configs: LinkConfigs
+  readonly topics: Topics
+  readonly signal: AbortSignal
+}
+
+const ACLS_COMMAND = 'kafka-acls --bootstrap-server "$DESTINATION" --command-config "$ADMIN_FILE"'
+
+/** What cannot be read becomes a finding, also if the source is down. Rejects only if the link does not run here. */
+export async function accessFindings(
+  context: Context,
+  linkId: Uuid,
+  topics: Topics,
+  options: AccessOptions,
+): Promise<AccessFindings> {
+  const { runtime, source: cluster } = requireRunning(context, linkId)
+  const { configs } = runtime
+  const reading = { source: cluster, configs, topics, signal: options.signal }
+  const orNone = (find: (reading: Reading) => Promise<Found & { readonly read?: ReadonlySet<string> }>) =>
+    cluster.whileResponding(() => find(reading)).catch(problem => ({ resources: [], problem, read: undefined }))
+  const [source, destination, groups, writers, written] = await Promise.all([
+    sourceAccess(context, linkId, options),
+    destinationAccess(context, linkId, topics),
+    orNone(syncedGroups),
+    orNone(transactionalIds),
+    options.writtenTopics?.then(names => new Set(names)),
+  ])
+  const ofTopics = topics.map(
+    ({ sourceTopic, mirrorTopic }): UsedResource => ({
+      type: 'TOPIC',
+      sourceName: sourceTopic,
+      name: mirrorTopic,
+      uses: [
+        ...(groups.read?.has(sourceTopic) ? (['READ'] as const) : []),
+        ...(written?.has(mirrorTopic) ? (['WRITE'] as const) : []),
+      ],
+    }),
+  )
+  const comparison = {
+    source,
+    destination,
+    resources: [...ofTopics, ...groups.resources, ...writers.resources],
+    groupPrefix: groupPrefixOf(configs),
+    lockout: options.allowLockout ? 'INFO' : 'FAILED',
+    aclsCommand: ACLS_COMMAND,
+  } as const
+  const hasAcls = source.rules.kind !== 'unknown' && [source, destination].some(({ rules }) => rules.kind === 'acls')
+  const unknown = (status: Finding['status'], subject: string, { problem }: Found): Finding[] =>
+    hasAcls && problem !== undefined
+      ? [
+          unknownAccess(
+            status,
+            subject,
+            `Some ${subject} are unknown, and so is their access: ${unread(problem).reason}.`,
+          ),
+        ]
+      : []
+  return {
+    // The documented permissions of a link do not include transactional ids.
+    acls: [
+      ...compareAccess(comparison),
+      ...unknown('WARNING', 'groups', groups),
+      ...unknown('INFO', 'transactional ids', writers),
+    ],
+    users: compareUnmoved(comparison),
+  }
+}
+
+async function sourceAccess(context: Context, linkId: Uuid, options: AccessOptions): Promise<AccessFacts> {
+  const { runtime, source, status } = requireRunning(context, linkId)
+  const { signal } = options
+  const readRules = async (): Promise<AccessRules> => {
+    const [found, view] = await Promise.all([source.describeAcls(signal), status.recent()])
+    if (found.kind !== 'acls') return { kind: 'no-authorizer' }
+    const cutover = context.desired.link(linkId)?.cutover
+    const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, context.clock.nowMs())]
+    const acls = withoutFenceAcls(withoutWriteBlocks(found.acls, blocks), topic => fencedWritersOf(view, topic))
+    // A block has an ALLOW only if the operator has stated that the source allows access without an ACL.
+    const wasStated = blocks.some(({ createsAllow }) => createsAllow) || undefined
+    return { kind: 'acls', acls, allowsIfNoAcl: options.sourceAllowsEveryone ?? wasStated }
+  }
+  const [rules, scramUsers, quotas, users] = await Promise.all([
+    source.whileResponding(readRules).catch(unread),
+    source.whileResponding(() => source.admin.scramUsers(signal)).catch(unread),
+    source.whileResponding(() => source.admin.clientQuotas(signal)).catch(unread),
+    source.admin.ownUserNames().catch(() => []),
+  ])
+  const { configs } = runtime
+  const forwards = configs.must('mirror.produce.forwarding.enable')
+  const ownPrincipals = [...linkOnlyPrincipals(users, rules.kind === 'acls' ? rules.acls : [], forwards)]
+  return {
+    rules,
+    scramUsers,
+    quotas,
+    ownPrincipals,
+    usesIam: configs.overrides.get('sasl.mechanism') === 'AWS_MSK_IAM',
+  }
+}
+
+async function destinationAccess(context: Context, linkId: Uuid, topics: Topics): Promise<AccessFacts> {
+  const facts = await context.destination.describeAccess()
+  const { rules } = facts
+  if (rules.kind !== 'acls') return facts
+  const mirrors = topics.flatMap(({ mirrorTopic }) => context.desired.mirror(linkId, mirrorTopic) ?? [])
+  return { ...facts, rules: { ...rules, acls: afterRelease(context, mirrors, rules.acls) } }
+}
+
+/** `read` are the source topics in which a group with members has offsets. */
+async function syncedGroups({ source, configs, topics, signal }: Reading): Promise<Found & { read?: Set<string> }> {
+  if (!configs.must('consumer.offset.sync.enable')) return { resources: [] }
+  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  const listing = await listSourceGroups(source, { filters, topicType: 'LOCAL_MIRROR' }, signal)
+  const selected = new Set(topics.map(({ sourceTopic }) => sourceTopic))
+  const read = new Set<string>()
+  let { problem } = listing
+  const byKind = await mapAll(groupKinds, async kind => {
+    const groups = listing.groups.filter(one => kind.keeps(one) && isSelectedFor(filters, one.groupId, 'LOCAL_MIRROR'))
+    const found = await kind.atSource(
+      source,
+      groups.map(({ groupId }) => groupId),
+      signal,
+    )
+    return groups.flatMap(({ groupId, state }): UsedResource[] => {
+      problem ??= found?.failures.get(groupId)
+      const offsets = found?.offsets.get(groupId)?.filter(({ topic }) => selected.has(topic)) ?? []
+      if (offsets.length === 0) return []
+      const hasMembers = Boolean(state) && state !== 'Empty' && state !== 'Dead'
+      if (hasMembers) for (const { topic } of offsets) read.add(topic)
+      return [
+        {
+          type: 'GROUP',
+          sourceName: groupId,
+          name: groupPrefixOf(configs) + groupId,
+          uses: hasMembers ? ['READ'] : [],
+        },
+      ]
+    })
+  })
+  return { resources: byKind.flat(), problem, read }
+}
+
+async function transactionalIds({ source, topics, signal }: Reading): Promise<Found> {
+  const writers = await mapAll(topics, ({ sourceTopic }) => source.transactionalWriters(sourceTopic, signal))
+  const ids = new Set(writers.flatMap(({ transactionalIds }) => transactionalIds))
+  const hidden = writers.some(({ unnamed }) => unnamed > 0)
+    ? 'they have expired, or the link may not describe them'
+    : undefined
+  return {
+    resources: [...ids].map(name => ({ type: 'TRANSACTIONAL_ID', sourceName: name, name, uses: ['WRITE'] })),
+    problem: writers.find(({ error }) => error !== undefined)?.error ?? hidden,
+  }
+}
