@@ -23,6 +23,8 @@ type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'c
 type Topics = readonly Pick<MirrorRecord, 'sourceTopic' | 'mirrorTopic'>[]
 
 export interface AccessOptions extends Pick<CutoverSettings, 'sourceAllowsEveryone' | 'allowLockout'> {
+  /** The status of a certain lockout. Default: FAILED, and then the message names `--allow-lockout`. */
+  readonly lockout?: 'WARNING'
   /** The mirror topics whose source is known to receive writes. */
   readonly writtenTopics?: Promise<readonly string[]>
   readonly signal: AbortSignal
@@ -84,7 +86,7 @@ export async function accessFindings(
     destination,
     resources: [...ofTopics, ...groups.resources, ...writers.resources],
     groupPrefix: groupPrefixOf(configs),
-    lockout: options.allowLockout ? 'INFO' : 'FAILED',
+    lockout: options.allowLockout ? 'INFO' : (options.lockout ?? 'FAILED'),
     aclsCommand: ACLS_COMMAND,
   } as const
   const hasAcls = source.rules.kind !== 'unknown' && [source, destination].some(({ rules }) => rules.kind === 'acls')
