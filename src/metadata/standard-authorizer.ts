@@ -95,7 +95,10 @@ function matchesHost(acl: AclImage, host: string): boolean {
 }
 
 /** True if the entry allows or denies the requested operation. */
-export function concerns({ operation, permissionType }: AclImage, requested: number): boolean {
+export function concerns(
+  { operation, permissionType }: Pick<AclImage, 'operation' | 'permissionType'>,
+  requested: number,
+): boolean {
   if (operation === requested || operation === ALL_OPERATIONS) return true
   return permissionType === AclPermission.ALLOW && impliedBy.get(requested)?.has(operation) === true
 }

@@ -158,6 +158,8 @@ test('what could not be read is reported where it decides the result', () => {
   match(lines(cluster(true), cluster(undefined)), /^WARNING .* at the destination is unknown/)
   const covered = cluster(undefined, acl('ALLOW app READ TOPIC *'))
   strictEqual(lines(covered, covered), '')
+  const withGroup = cluster(false, acl('ALLOW app READ TOPIC *'), acl('ALLOW app READ GROUP billing'))
+  match(lines(withGroup, covered), /^WARNING Who may use the group billing at the destination is unknown[^\n]*$/)
 })
 
 test('a gain is a warning, unless the principal belongs to the destination alone', () => {

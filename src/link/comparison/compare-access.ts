@@ -122,6 +122,8 @@ export function compareAccess(comparison: AccessComparison): Finding[] {
     const pair = { ...pairOf(resource), name: resource.name.replace(ANY_REST, '*') }
     const isUser = (principal: string): boolean =>
       principals.has(principal) && (principal === EVERYONE || users.has(principal) || users.has(EVERYONE))
+    const isNeeded = [...principals].some(principal => isUser(principal) && !isOwn(source, principal))
+    if (pair.here.kind === 'unknown') return [pair, isNeeded ? [unknownDefault('WARNING')] : []] as const
     return [pair, changes(context, pair, { operations: ~0, lossesOf: isUser })] as const
   })
   return [...merged([...ofResources, ...ofPatterns], comparison), ...iamFindings(comparison)]
@@ -188,20 +190,16 @@ function otherPatterns({ resources, groupPrefix }: AccessComparison, acls: reado
   })
 }
 
+function unknownDefault(status: Finding['status']): Difference {
+  const remedy = "Check the destination's allow.everyone.if.no.acl.found. In client mode, copy it to the nodes' file."
+  const after = ` at the destination is unknown, because no ACL applies there. ${remedy}`
+  return { status, code: 'ACCESS_UNKNOWN', text: ['Who may use', after] }
+}
+
 function differencesOf(context: Context, pair: Pair, resource: UsedResource): Difference[] {
   const { type, there, here } = pair
   const { use } = TYPES[type]
-  if (here.kind === 'unknown') {
-    const remedy = "Check the destination's allow.everyone.if.no.acl.found. In client mode, copy it to the nodes' file."
-    const status = there.kind === 'closed' ? 'INFO' : 'WARNING'
-    return [
-      {
-        status,
-        code: 'ACCESS_UNKNOWN',
-        text: ['Who may use', ` at the destination is unknown, because no ACL applies there. ${remedy}`],
-      },
-    ]
-  }
+  if (here.kind === 'unknown') return [unknownDefault(there.kind === 'closed' ? 'INFO' : 'WARNING')]
   if (there.kind === 'acls' || there.kind === 'closed') {
     if (type !== 'TOPIC' || !context.denied.has(resource.sourceName)) return changes(context, pair, { operations: ~0 })
     const text = ['A source ACL denies all writes to', '. If synced, it blocks the promoted topic.'] as const

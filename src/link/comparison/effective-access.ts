@@ -18,6 +18,14 @@ export const operationsOf = (...names: readonly AclOperationName[]): Operations 
 const NAMES = Object.keys(AclOperation) as AclOperationName[]
 const NUMBERS = Object.values(AclOperation)
 
+/** By the operation of an entry, the operations that the entry applies to. */
+const concernedBy = (permissionType: number): Operations[] =>
+  Array.from({ length: Math.max(...NUMBERS) + 1 }, (_, operation) =>
+    operationsOf(...NAMES.filter(name => concerns({ operation, permissionType }, AclOperation[name]))),
+  )
+const ALLOWED_BY = concernedBy(AclPermission.ALLOW)
+const DENIED_BY = concernedBy(AclPermission.DENY)
+
 export const namesOf = (operations: Operations): AclOperationName[] =>
   NAMES.filter(name => operations & operationsOf(name))
 
@@ -61,9 +69,8 @@ export function allowed({ kind, patterns }: ResourceAccess, requester: Requester
   let [granted, denied] = [0, 0]
   for (const pattern of patterns)
     for (const acl of aclsOf(pattern, requester)) {
-      const operations = NUMBERS.reduce((bits, number) => (concerns(acl, number) ? bits | (1 << number) : bits), 0)
-      if (acl.permissionType === AclPermission.DENY) denied |= operations
-      else granted |= operations
+      if (acl.permissionType === AclPermission.DENY) denied |= DENIED_BY[acl.operation] ?? 0
+      else granted |= ALLOWED_BY[acl.operation] ?? 0
     }
   return granted & ~denied
 }
