@@ -25,7 +25,7 @@ const PREFLIGHT: Readonly<Record<LinkCheckName, string>> = {
 
 const READINESS: Readonly<Record<ReadinessCheckName, string>> = {
   mirrors:
-    'Mirrors that are not `ACTIVE` or cannot be promoted, source topics that are deleted or unreadable, errors of sync ' +
+    'Mirrors that are not `ACTIVE`, lack records of their source or cannot be promoted, source topics that are deleted or unreadable, errors of sync ' +
     'tasks, and the write block of an earlier cutover. It warns of markers that some clients deliver as messages.',
   topics: 'New source topics, and those that are not migrated',
   lag: 'Lag. More than `--max-lag` (10 s) fails.',
@@ -34,7 +34,7 @@ const READINESS: Readonly<Record<ReadinessCheckName, string>> = {
     'Direct and forwarded records per topic, and the topics that only the destination has. Direct writes in the last ' +
     'minute, unknown traffic, a missing WRITE permission and a missing standby are warnings.',
   groups:
-    'Active groups, the other topics that they read, and groups that are not or cannot be synced. An offline source ' +
+    'Active groups, the other topics that they read, and groups that are not or cannot be synced. A group that would skip records or has other configs fails. An offline source ' +
     'coordinator fails. So does a backlog that would outlast `--timeout`: stop that consumer, and let it catch up at ' +
     'the destination. A group that runs at the destination with other offsets fails until you stop or exclude it.',
   transactions:

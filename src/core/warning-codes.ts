@@ -39,6 +39,7 @@ export const warningCodes = {
     'A transaction at the source holds the last commit of a group, or the source cannot report that.',
   GROUP_CONFIGS_DIFFER: 'A group has other configs at the destination than at the source.',
   GROUP_CONFIGS_UNKNOWN: 'The configs of a group could not be read at one of the clusters.',
+  GROUP_SKIPS_RECORDS: 'A group would skip records that the source has and the mirror lacks.',
   GROUPS_ACTIVE: 'Some groups are still active at the source.',
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
   GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',
@@ -49,6 +50,10 @@ export const warningCodes = {
   ACCESS_UNKNOWN: 'ACLs, a default, users or quotas could not be read, so they were not compared.',
   CREDENTIALS_NOT_COPIED: 'A user of the source may be unable to authenticate at the destination.',
   QUOTAS_NOT_COPIED: 'A client quota differs between the source and the destination.',
+  // The comparison of the clusters
+  RECORDS_DIFFER: 'The mirror lacks records of its source, or has other partitions.',
+  CLUSTERS_DIFFER: 'The destination differs from the source in another way that applications can notice.',
+  NOT_COMPARED: 'A part of the comparison could not be read, so its result is unknown.',
   // Handover
   BROKER_UNAVAILABLE: 'A Kafka broker is out of sync, or has not confirmed a change.',
   WRITES_REFUSED: 'The topic will refuse writes after the stop.',

@@ -30,6 +30,7 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
       },
       { flags: '--to-offset <offset>', text: 'end offset, exclusive (default: the lower of the two end offsets)' },
       { flags: '--max-bytes-per-second <n>', text: 'maximum rate at which the source is read' },
+      { flags: '--strict', text: 'exit with code 3 also if groups or access differ, or could not be compared' },
     ],
     examples: ['verify orders --link west', 'verify --pattern ".*" --link west -o json'],
     load: async () => (await import('../commands/verify/verify.ts')).verifyMirrors,

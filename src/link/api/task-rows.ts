@@ -32,6 +32,7 @@ const rows = {
   Watchdog: { isHidden: true, isLocal: true },
   SourceActivity: { isHidden: true },
   StrandedRecords: { isHidden: true },
+  RecordComparison: { isHidden: true },
   Promotion: { isHidden: true },
 } satisfies Record<string, TaskRow>
 

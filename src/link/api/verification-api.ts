@@ -1,4 +1,5 @@
 /** The engine's API for verifications, which compare mirrors with their sources. */
+import type { Finding } from './cutover-api.ts'
 import type { MirrorSelection } from './statuses.ts'
 
 export interface VerifyRequest {
@@ -21,6 +22,8 @@ export interface VerificationView {
   readonly outcome: 'EQUAL' | 'DIFFERENT' | 'INCOMPLETE' | null
   readonly startTimeMs: number
   readonly endTimeMs: number | null
+  /** What applications would find otherwise than at the source. They do not count for `outcome`. Empty while it runs. */
+  readonly findings: readonly Finding[]
   readonly topics: readonly {
     readonly mirrorTopicName: string
     readonly sourceTopicName: string | null

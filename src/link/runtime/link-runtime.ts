@@ -28,6 +28,7 @@ import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { RecoveryPoints } from '../tasks/recovery/recovery-points.ts'
 import { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import type { SyncTask } from '../tasks/sync-task.ts'
+import { RecordComparison } from '../tasks/topics/record-comparison.ts'
 import { SourceActivity } from '../tasks/topics/source-activity.ts'
 import { StrandedRecords } from '../tasks/topics/stranded-records.ts'
 import { stallMsOf } from '../tasks/topics/watchdog.ts'
@@ -64,6 +65,7 @@ export class LinkRuntime {
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel
   readonly stranded: StrandedRecords
+  readonly comparison: RecordComparison
   readonly schemas: LinkSchemas
   readonly #writes = new SyncWrites()
   #heldBackBeforeMs = 0
@@ -94,6 +96,7 @@ export class LinkRuntime {
     )
     this.#holds = new RecoveryHolds(parts.desired, link.linkId, () => this.#configs)
     this.activity = new SourceActivity(parts.clock)
+    this.comparison = new RecordComparison(this.#parts, link.linkId)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
     this.tunnel = new LinkTunnel(this.#parts, {
@@ -271,6 +274,7 @@ export class LinkRuntime {
       autoCreation: this.autoCreation,
       activity: this.activity,
       stranded: this.stranded,
+      comparison: this.comparison,
       schemas: this.schemas,
       withheldAclChanges: this.withheldAclChanges,
       writes: this.#writes,

@@ -36,6 +36,7 @@ import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions } from '../tasks/syn
 import { autoCreateMirrors, retryCreationMs } from '../tasks/topics/auto-create-mirrors.ts'
 import { chainCheckPeriodMs, checkChains } from '../tasks/topics/chain-check.ts'
 import { syncPartitions } from '../tasks/topics/partition-sync.ts'
+import type { RecordComparison } from '../tasks/topics/record-comparison.ts'
 import { activityPeriodMs, type SourceActivity } from '../tasks/topics/source-activity.ts'
 import type { StrandedRecords } from '../tasks/topics/stranded-records.ts'
 import { syncTopicConfigs, type TopicConfigsSyncParts } from '../tasks/topics/topic-configs-sync.ts'
@@ -58,6 +59,7 @@ export interface TaskedLink {
   readonly autoCreation: AutoCreation
   readonly activity: SourceActivity
   readonly stranded: StrandedRecords
+  readonly comparison: RecordComparison
   readonly schemas: LinkSchemas
   readonly withheldAclChanges: WithheldChanges
   readonly writes: SyncWrites
@@ -102,8 +104,12 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
   const allGroups = concurrently(groupOffsets, shareOffsets)
   const finalGroups: Round = async (mirrors, signal) => (selectsGroups() ? await allGroups(mirrors, signal) : [])
   const finalSchemas: Round = (mirrors, signal) => link.schemas.finalSync(mirrors, signal)
+  const finalRecords: Round = (mirrors, signal) => link.comparison.finalRound(link, mirrors, signal)
   // The offsets of a new partition can be synced only once the mirror has that partition.
-  const finalSync = inSequence(finalSchemas, concurrently(inSequence(partitions, finalGroups), topicConfigs))
+  const finalSync = inSequence(
+    finalSchemas,
+    concurrently(inSequence(partitions, finalGroups), concurrently(topicConfigs, finalRecords)),
+  )
   const tasks: Record<TaskName, Omit<SyncTaskOptions, 'name' | 'clock' | 'logger'>> = {
     PartitionSync: { periodMs: () => partitionSyncPeriodMs(link.configs), work: overFollowed(partitions) },
     TopicConfigsSync: {
@@ -153,6 +159,11 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
       work: activityRound(parts, link),
     },
     StrandedRecords: { periodMs: () => link.stranded.periodMs, work: strandedRound(link) },
+    RecordComparison: {
+      periodMs: () => link.comparison.periodMs,
+      retryMs: () => Number.POSITIVE_INFINITY,
+      work: comparisonRound(link),
+    },
     Promotion: {
       periodMs: () => promotionPeriodMs[isPromoting() ? 'pending' : 'idle'],
       work: promotionRound(parts, link, finalSync),
@@ -303,6 +314,11 @@ function activityRound({ destination, nodes }: EngineParts, link: TaskedLink): S
 
 function strandedRound(link: TaskedLink): SyncTaskOptions['work'] {
   return async signal => (link.health.state === 'ACTIVE' ? await link.stranded.check(link, signal) : [])
+}
+
+function comparisonRound(link: TaskedLink): SyncTaskOptions['work'] {
+  const isRunning = () => link.health.state === 'ACTIVE' && !link.configs.must('cluster.link.paused')
+  return async signal => (isRunning() ? await link.comparison.round(link, signal) : [])
 }
 
 function watchdogRound({ destination }: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {

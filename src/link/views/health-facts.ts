@@ -59,6 +59,7 @@ function topicConditions(context: HealthParts, record: MirrorRecord, live: Live)
   const { records: stranded = 0, mayBeRetried } = live.runtime?.stranded.of(record) ?? {}
   const conditions = [
     ...destination.conditions({ topicId, name: mirrorTopic, isStopped: state === 'STOPPED' }).map(withEffect),
+    ...(live.runtime?.comparison.of(record) ?? []),
     ...condition('MIRROR_FAILED', state === 'FAILED' && failureOf(record)),
     ...condition('TOMBSTONES_AT_RISK', tombstoneRisk(context, record, live)),
     ...condition('MIRROR_LOOP', state === 'ACTIVE' && chain.isLoop && loopMessage(mirrorTopic, chain)),

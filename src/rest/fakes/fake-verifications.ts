@@ -15,7 +15,7 @@ export class FakeVerifications implements VerificationsApi {
     this.requests.push(request)
     const id = `verification-${this.#all.size}`
     const view: VerificationView = {
-      ...{ id, linkName: link, state: 'RUNNING', outcome: null, startTimeMs: 1000, endTimeMs: null },
+      ...{ id, linkName: link, state: 'RUNNING', outcome: null, startTimeMs: 1000, endTimeMs: null, findings: [] },
       topics: [
         {
           ...{ mirrorTopicName: 'orders', sourceTopicName: 'orders', errorCode: null, errorMessage: null },

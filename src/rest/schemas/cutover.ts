@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { item, nullable } from './envelope.ts'
+import { CheckStatus, FindingData } from './findings.ts'
 import { warningFields } from './warnings.ts'
 
 const Milliseconds = Type.Optional(Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }))
@@ -26,9 +27,6 @@ export const CutoverBody = Type.Object(
 )
 export type CutoverBody = Static<typeof CutoverBody>
 
-/** INFO is normal for a source in use. FAILED prevents a cutover. */
-const CheckStatus = Type.Enum(['PASSED', 'INFO', 'WARNING', 'FAILED'])
-
 export const ReadinessData = item('KafkaCutoverReadiness', {
   link_name: Type.String(),
   ready: Type.Boolean(),
@@ -41,16 +39,7 @@ export const ReadinessData = item('KafkaCutoverReadiness', {
       /** The worst status of the findings. */
       status: CheckStatus,
       /** The worst come first. A subject is a topic, group, principal or the link. */
-      findings: Type.Array(
-        Type.Object({
-          status: CheckStatus,
-          subject: Type.String(),
-          message: Type.String(),
-          code: Type.Optional(Type.String()),
-          /** Shell commands that apply the remedy. */
-          commands: Type.Optional(Type.Array(Type.String())),
-        }),
-      ),
+      findings: Type.Array(FindingData),
     }),
   ),
 })

@@ -3,8 +3,10 @@
  * With `Accept: text/event-stream` the same object comes as events: `progress` again and again, then one `result`. In
  * `progress` `topics` has only partitions that are at work or have something to tell; the figures are of all.
  */
+
 import { type Static, Type } from 'typebox'
 import { item, list, nullable } from './envelope.ts'
+import { FindingData } from './findings.ts'
 import { state, type VerificationOutcome, type VerificationState } from './states.ts'
 
 export const VerifyMirrorsBody = Type.Object(
@@ -81,6 +83,11 @@ export const VerificationData = item('KafkaMirrorVerification', {
   compared_bytes: Type.Integer(),
   compared_batches: Type.Integer(),
   compared_records: Type.Integer(),
+  findings: Type.Optional(
+    Type.Array(FindingData, {
+      description: 'What the comparison of groups and access has found. It does not count for `outcome`.',
+    }),
+  ),
   topics: Type.Array(VerifiedTopic),
 })
 export type VerificationData = Static<typeof VerificationData>

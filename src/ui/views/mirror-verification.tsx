@@ -72,6 +72,9 @@ function Result({ data }: { readonly data: VerificationData }) {
         </span>
       </div>
       <progress max={Math.max(1, data.total_offsets)} value={data.done_offsets} aria-label="Offsets compared" />
+      {data.findings?.map(({ subject, message }) => (
+        <p key={subject + message}>{`${subject}: ${message}`}</p>
+      ))}
       {data.topics.map(topic =>
         topic.error_message === null ? null : (
           <p key={topic.mirror_topic_name} class="bad-text">

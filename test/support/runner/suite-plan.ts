@@ -49,6 +49,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'failover/forwarded-handover',
   'failover/joined-failover',
   'failover/joined-refused-configs',
+  'failover/other-administrators',
   'failover/promote',
   'failover/readiness',
   'failover/recovery-points',

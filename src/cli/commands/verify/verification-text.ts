@@ -1,7 +1,7 @@
 /** What is printed of a verification: its progress, a row for each partition, a verdict. */
 import type { VerificationData } from '../../../rest/schemas/verification.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printData, printRows } from '../../output.ts'
+import { type Column, printData, printRows, printWarnings } from '../../output.ts'
 import { byteText, counted, grouped } from '../../words.ts'
 
 type Topic = VerificationData['topics'][number]
@@ -12,6 +12,8 @@ interface Row {
   /** Undefined where the topic could not be verified at all. */
   readonly part: Part | undefined
 }
+
+const FINDINGS_SHOWN = 10
 
 const COLUMNS: readonly Column<Row>[] = [
   { heading: 'Mirror Topic Name', key: 'mirror_topic_name', fit: 'section', value: row => row.topic.mirror_topic_name },
@@ -40,6 +42,12 @@ export function printVerification(context: CommandContext, verification: Verific
       : topic.partitions.map(part => ({ topic, part })),
   )
   printRows(context, rows, { columns: COLUMNS, empty: 'No mirror topic matched.' })
+  const findings = (verification.findings ?? []).map(({ subject, message }) => `${subject}: ${message}`)
+  const more = findings.length - FINDINGS_SHOWN
+  printWarnings(context, [
+    ...findings.slice(0, FINDINGS_SHOWN),
+    ...(more > 0 ? [`${more} more; -o json lists all.`] : []),
+  ])
   if (verification.outcome === 'EQUAL') context.terminal.out(`\n${verdictText(verification)}.\n`)
 }
 

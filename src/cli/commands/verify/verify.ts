@@ -14,6 +14,7 @@ import { Interrupted, PartlyFailed } from '../../failure.ts'
 import { wholeNumber } from '../../number-option.ts'
 import { ProgressLines } from '../../progress-lines.ts'
 import { UsageError } from '../../usage-error.ts'
+import { counted } from '../../words.ts'
 import { printVerification, progressText, verdictText } from './verification-text.ts'
 
 interface Options {
@@ -23,6 +24,7 @@ interface Options {
   readonly fromOffset?: string
   readonly toOffset?: string
   readonly maxBytesPerSecond?: string
+  readonly strict?: boolean
 }
 
 const PERIOD_MS = 250
@@ -37,6 +39,9 @@ export const verifyMirrors: CommandAction<Options> = async (context, topics, opt
   const started = await start()
   const result = await context.terminal.interruptible(signal => follow(context, started, { start, signal }))
   printVerification(context, result)
+  const findings = options.strict ? (result.findings ?? []) : []
+  if (result.outcome === 'EQUAL' && findings.length > 0)
+    throw new PartlyFailed(`the records are equal, but the comparison has ${counted(findings.length, 'finding')}`)
   if (result.outcome === 'EQUAL') return
   const failed = result.topics.filter(topic => topic.error_code !== null).length
   if (failed === result.topics.length && failed > 0) throw new Error(verdictText(result))

@@ -11,11 +11,11 @@ import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../s
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
 import { leftoverBlockText } from '../../views/cutover-view.ts'
+import { readingGroups } from '../comparison/source-groups.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, hasBegunToStop, sourceTopicsOf } from './cutover-link.ts'
 import type { Drain } from './drain.ts'
 import type { HoldGate } from './hold-gate.ts'
 import { pendingReleases, schemaBlockers } from './schema-checks.ts'
-import { readingGroups } from './source-groups.ts'
 import { checkedBlocks, liftBlock, liftDenies, liftReceipts, prepareBlock, setBlock } from './write-block.ts'
 import { OBSERVING_TIMEOUT_MS_MIN, type WriterPace } from './writer-pace.ts'
 

@@ -170,6 +170,7 @@ export class Cutovers implements CutoversApi {
       mirrorViews: new Map(topics.map(topic => [topic, viewOf(topic)])),
       groupOffsets: this.#engine.listGroupOffsets(name),
       topicConfigs,
+      comparison: this.#context,
       unmirrored,
       coming,
       cutover: desired.link(link.linkId)?.cutover,
@@ -475,7 +476,7 @@ export class Cutovers implements CutoversApi {
       signal,
       forwarding: forwardsProduce(runtime.configs.overrides) ? forwarding : undefined,
       previewPromote: ({ isPoll }) => {
-        const options = { selection, validateOnly: true, isPoll }
+        const options = { selection, validateOnly: true, isPoll, isOfCutover: true }
         return this.#engine.alterMirrors(name, 'promote', options)
       },
     }

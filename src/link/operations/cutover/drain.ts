@@ -13,9 +13,9 @@ import type { CutoverRecord, Finding } from '../../api/cutover-api.ts'
 import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { denialHints } from '../../remote/topics/grant-hint.ts'
+import { readingGroups } from '../comparison/source-groups.ts'
 import { CutoverFailure, type CutoverLink, type DrivenLink, sourceTopicsOf } from './cutover-link.ts'
 import { schemaBlockers } from './schema-checks.ts'
-import { readingGroups } from './source-groups.ts'
 import { checkBlock } from './write-block.ts'
 
 type EndOffsets = ReadonlyMap<string, readonly number[]>

@@ -17,7 +17,9 @@ import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
+import { type ComparisonContext, groupFindings, recordFindings } from '../comparison/compare-clusters.ts'
 import type { AccessFindings, AccessOptions } from '../comparison/read-access.ts'
+import { readGroups } from '../comparison/source-groups.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAlterPermission, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
@@ -26,7 +28,6 @@ import { type CutoverLink, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from '.
 import { checkSourceTopics } from './drain.ts'
 import { checkForwarding } from './forwarding-check.ts'
 import { checkSchemas } from './schema-checks.ts'
-import { readGroups } from './source-groups.ts'
 import { checkTransactions } from './transaction-check.ts'
 import { checkTransactionalIds } from './transactional-ids-check.ts'
 import { OBSERVATION_MS, OBSERVING_TIMEOUT_MS_MIN } from './writer-pace.ts'
@@ -38,6 +39,7 @@ export interface CheckedLink extends CutoverLink {
   readonly mirrorViews: ReadonlyMap<string, MirrorView | undefined>
   readonly groupOffsets: readonly GroupOffsetView[]
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
+  readonly comparison: ComparisonContext
   /** The source topics that match the selection, and have no mirror after a poll. */
   readonly unmirrored: Promise<readonly UnmirroredTopic[]>
   /** The names of the mirrors that the cutover would create first. A dry run does not. */
@@ -87,6 +89,8 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...checkLink(link),
       ...checkLeftoverBlocks(link, request),
       ...(await checkMirrors(link, await preview)),
+      // The dry run of the promote has refused a mirror whose records fail.
+      ...(await recordFindings(link.comparison, link)).filter(({ status }) => status !== 'FAILED'),
       ...checkHandOver(await preview),
       ...(await sourceTopics),
     ]),
@@ -273,8 +277,11 @@ function checkUnsyncable(link: CheckedLink, preview: readonly AlterMirrorRow[]):
 }
 
 async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
-  const { groups, problem, isUnverified } = await readGroups(link)
-  const findings = await checkBacklogs(link, groups, limits)
+  const read = await readGroups(link)
+  const { groups, problem, isUnverified } = read
+  const findings = (
+    await Promise.all([groupFindings(link.comparison, link, read), checkBacklogs(link, groups, limits)])
+  ).flat()
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   if (problem)
     findings.push(

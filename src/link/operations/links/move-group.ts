@@ -6,6 +6,8 @@ import { leavingText, membersText } from '../../../core/group-members.ts'
 import { listed } from '../../../core/listed.ts'
 import type { MovedGroup } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { compareGroups } from '../../comparison/compare-groups.ts'
+import { isComparable } from '../../comparison/expected-records.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
 import type { GroupOffset, SourceCluster, SourceGroup } from '../../ports/index.ts'
@@ -49,6 +51,12 @@ export async function moveGroup(context: Context, link: string, group: string): 
     context.desired.mirror(linkId, configs.must('cluster.link.prefix') + topic)
   const mirrored = atSource.filter(offset => (mirrorOf(offset)?.state ?? 'STOPPED') !== 'STOPPED')
   if (mirrored.length === 0) throw refuse('the source has no offsets of it in the running mirrors of the link')
+  const mirrors = context.desired.mirrorsOf(linkId).filter(isComparable)
+  const compared = { source: runtime.source, destination: context.destination, signal: AbortSignal.timeout(TIMEOUT_MS) }
+  const [skip] = await compareGroups(compared, mirrors, [{ groupId: group, offsets: mirrored }]).catch(error =>
+    Promise.reject(wait(error.message)),
+  )
+  if (skip) throw refuse(`the clusters differ. ${skip.message.slice(0, -1)}`)
   runtime.groupStates.configs.expire(destinationGroup)
   await Promise.all([runtime.task('ConsumerOffsetSync')?.runNow(), runtime.task('ShareGroupOffsetSync')?.runNow()])
   const rows = groupOffsetViews(context, link).filter(row => row.sourceGroup === group)
@@ -57,7 +65,7 @@ export async function moveGroup(context: Context, link: string, group: string): 
     const place = `${mirrorOf(offset)?.mirrorTopic}-${offset.partition}`
     const row = byPlace.get(place)
     if (row?.sourceOffset !== offset.offset) throw wait(`its last commit in ${place} has not been synced`)
-    // An offset below the log start offset stays clamped, and skips no record.
+    // An offset below the log start offset stays clamped. The comparison has shown that it skips no record.
     const isAtStart = row.state === 'CLAMPED' && (row.syncedOffset ?? -1) >= offset.offset
     if (row.state === 'SYNCED' || row.state === 'INCOMPLETE' || isAtStart) continue
     const reason = `its offset in ${place} is ${row.state}${row.reason === null ? '' : `: ${row.reason}`}`

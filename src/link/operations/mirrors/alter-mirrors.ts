@@ -16,6 +16,7 @@ import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { RecoveryChoice } from '../../state/records/mirror-record.ts'
 import { eventOfAction } from '../../state/records/mirror-topic-state.ts'
+import { compareClusters, warningsOf } from '../comparison/compare-clusters.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { ActionResult, RowReport } from '../stop/mirror-positions.ts'
@@ -35,6 +36,9 @@ import { leftBehindByFailover, leftBehindByPromote } from './topics-left-behind.
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
 const COMPARED_TOPICS_MAX = 128
+const COMPARISON_MS = 20_000
+/** The source of a failover may be lost. */
+const FAILOVER_COMPARISON_MS = 5000
 
 export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly link: string
@@ -43,6 +47,8 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly validateOnly: boolean
   /** A cutover repeats this dry run while it waits, so it must be quick. It waits for no round of schema sync. */
   readonly isPoll?: boolean
+  /** The dry run is part of a cutover, whose readiness report compares the clusters itself. */
+  readonly isOfCutover?: boolean
 }
 
 /** `lagsOf` returns the lags that a description of the mirror shows. */
@@ -67,6 +73,8 @@ export async function alterMirrors(
   // Only the response waits for these checks, never the action.
   const omitted = work.findOmitted?.(context, link, topics)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
+  const timeoutMs = request.validateOnly && !request.isOfCutover ? work.comparisonMs : undefined
+  const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
   const { report, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
   const plan = { ...request, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits, recovery }
   // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
@@ -80,7 +88,10 @@ export async function alterMirrors(
   })
   const accepted = rows.filter(({ errorCode }) => errorCode === null).map(({ mirrorTopicName }) => mirrorTopicName)
   const reportOfAll = await (early ?? work.ofAll?.(context, link.linkId, accepted))
-  const warnings = coded('TOPICS_LEFT_BEHIND', ...(await leftBehind))
+  // A refusal already names the records that its mirror lacks.
+  const refused = new Set(rows.flatMap(row => (row.errorCode === null ? [] : row.mirrorTopicName)))
+  const findings = (await compared).filter(({ code, subject }) => code !== 'RECORDS_DIFFER' || !refused.has(subject))
+  const warnings = [...coded('TOPICS_LEFT_BEHIND', ...(await leftBehind)), ...warningsOf(findings)]
   return rows.map(row => {
     if (row.errorCode !== null) return row
     const reported = reportOfAll?.(row) ?? row
@@ -121,6 +132,8 @@ interface ActionWork {
   /** These run beside the action, and add warnings to its response. */
   readonly findOmitted?: typeof findOmittedPartitions
   readonly findLeftBehind?: typeof leftBehindByFailover
+  /** How long the dry run may compare the clusters. Absent if no application moves. */
+  readonly comparisonMs?: number
   /** The action moves no partitions, so it works while this node's metadata is outdated. */
   readonly needsNoController?: boolean
   /** Runs once for all accepted topics, and adds a report to their rows. */
@@ -143,6 +156,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     prepare: prepareFailover,
     findOmitted: findOmittedPartitions,
     findLeftBehind: leftBehindByFailover,
+    comparisonMs: FAILOVER_COMPARISON_MS,
   },
   promote: {
     run: promoteMirror,
@@ -151,6 +165,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     prepare: async (...given) => ({ report: await schemasAtPromote(...given) }),
     ofAll: reportGroups,
     pollsTopics: true,
+    comparisonMs: COMPARISON_MS,
   },
   pause: { run: pauseMirror, preview: previewPause, needsNoController: true },
   resume: { run: resumeMirror, preview: previewResume, topicsMax: COMPARED_TOPICS_MAX, needsNoController: true },
@@ -159,6 +174,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     preview: previewReverse,
     ofAll: reportGroups,
     pollsTopics: true,
+    comparisonMs: COMPARISON_MS,
     assertAll: assertAllReversible,
   },
   'reverse-and-pause-mirror': {
@@ -166,6 +182,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     preview: previewReverse,
     ofAll: reportGroups,
     pollsTopics: true,
+    comparisonMs: COMPARISON_MS,
     assertAll: assertAllReversible,
   },
   'truncate-and-restore': {

@@ -173,7 +173,13 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
     if (fillers !== undefined)
       throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: `${fillers}. ${ACCEPT_FILLERS}` })
   }
-  const check = await querySource(link, source, () => checkMirror(context, record, { source }))
+  const [check, difference] = await querySource(link, source, () =>
+    Promise.all([
+      checkMirror(context, record, { source }),
+      runtime.comparison.blocker({ source, configs: runtime.configs }, record),
+    ]),
+  )
+  if (difference !== undefined) throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: difference })
   // Forwarded producers need not stop, because the promote holds their requests.
   if (hasOnlyForwardedWrites(produceTraffic(context, record), RECENT_MS)) return { ...check, lastWriteAgeMs: undefined }
   const withWrites = (warning: string, lastWriteAgeMs?: number) => ({

@@ -1,6 +1,6 @@
 /** Resume: a paused mirror continues at its log end. A failed one does too, if its log still matches the source. */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { coded } from '../../../core/warnings.ts'
@@ -40,16 +40,36 @@ export async function resumeMirror(context: Context, id: MirrorId, options: Opti
   const deleted = await deletedAtSource(context, record)
   const warnings = checkFillers(context, record, { deleted, ...options })
   if (options.acceptFillers && record.state !== 'ACTIVE') await context.destination.fillers?.accept(record.topicId)
+  const emptied = await emptiedPartitions(context, record)
   return await context.operations.run(mirrorQueue(id), async () => {
     const again = record.failedFrom === 'PENDING_STOPPED' ? '; run the failed promote again' : ''
     const { topicId } = record
     const event = { event: 'resume', reason: `resumed on request${again}` } as const
-    await context.changes.transition({ ...id, topicId }, event)
+    await context.changes.transition({ ...id, topicId }, event, next => ({
+      ...next,
+      startOffsets: next.startOffsets.map((offset, partition) => Math.max(offset, emptied.get(partition) ?? 0)),
+    }))
     // The source may have added partitions during the pause. The mirror would be HEALTHY without them.
     context.runtime(id.linkId)?.task('PartitionSync')?.start()
     await context.reconcile()
     return { ...withDeleted(mirrorPositions(context, id), deleted), ...warnings }
   })
+}
+
+/**
+ * The log start offsets of the partitions that a foreign write has failed, and that the operator has emptied as the
+ * remedy says. They become the start offsets, so that the deleted records do not count as missing.
+ */
+async function emptiedPartitions(
+  { destination }: Context,
+  { topicId, failures }: MirrorRecord,
+): Promise<Map<number, number>> {
+  const written = failures.filter(({ error }) => error === 'FOREIGN_WRITE')
+  const emptied = await mapAll(written, async ({ partition }) => {
+    const { logStartOffset, logEndOffset } = (await destination.openLog(topicId, partition)).state()
+    return logStartOffset === logEndOffset ? [[partition, logStartOffset] as const] : []
+  })
+  return new Map(emptied.flat())
 }
 
 export async function previewResume(context: Context, id: MirrorId, options: Options): Promise<ActionResult> {

@@ -144,7 +144,11 @@ async function assertReversible(
     const peer = peerOf(await status.newest(), link, destination.clusterId)
     if (peer.kind === 'problem') throw refuse(peer.message)
     if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused on the remote cluster`)
-    await assertSourceTakesPart(record, { source, contents: peer.contents, link, refuse })
+    const [difference] = await Promise.all([
+      runtime.comparison.blocker({ source, configs: runtime.configs }, record),
+      assertSourceTakesPart(record, { source, contents: peer.contents, link, refuse }),
+    ])
+    if (difference !== undefined) throw refuse(difference)
     const result = await check(context, record, source)
     return {
       record,

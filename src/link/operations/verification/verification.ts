@@ -1,16 +1,18 @@
 /** Runs one verification, a few partitions at a time, and keeps the result of each. */
 
+import { abortable } from '../../../core/abort.ts'
 import { mapBounded } from '../../../core/bounded-work.ts'
 import type { ByteBudget } from '../../../core/byte-budget.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
-import { retentionLimits } from '../../../core/retention-limits.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { Finding } from '../../api/cutover-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { VerificationView, VerifyRequest } from '../../api/verification-api.ts'
-import { logStartFollowsSource } from '../../config/topic-rules.ts'
+import { ownRetentionOf } from '../../comparison/expected-records.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { compareClusters } from '../comparison/compare-clusters.ts'
 import type { ComparedRange, ComparisonProgress } from './compare-partition.ts'
 import { ReadPace } from './read-pace.ts'
 import { RetryingSource } from './retrying-source.ts'
@@ -51,6 +53,7 @@ export interface VerificationOptions {
 const defaultBytesPerSecond = 20 * 1024 * 1024
 /** Partitions of one verification that wait for a slot at the same time. */
 const parallel = 4
+const COMPARISON_MS = 20_000
 
 export class Verification {
   readonly id: string
@@ -63,6 +66,7 @@ export class Verification {
   readonly #topics: VerifiedTopic[]
   readonly #startMs: number
   #endMs: number | undefined
+  #findings: readonly Finding[] = []
 
   constructor(options: VerificationOptions) {
     const { clock } = options.context
@@ -99,6 +103,7 @@ export class Verification {
       outcome: this.isRunning ? null : outcomeOf(topics),
       startTimeMs: this.#startMs,
       endTimeMs: this.#endMs ?? null,
+      findings: this.#findings,
       topics,
     }
   }
@@ -116,7 +121,10 @@ export class Verification {
   }
 
   async #run(): Promise<void> {
+    const { context, linkId, topics } = this.#options
+    const compared = compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS })
     await mapBounded(this.#topics, parallel, topic => this.#verifyTopic(topic))
+    this.#findings = await abortable(compared, this.#abort.signal).catch(() => [])
     for (const { partitions } of this.#topics)
       for (const partition of partitions) if (partition.state === 'WAITING') partition.state = 'CANCELLED'
     this.#endMs = this.#options.context.clock.nowMs()
@@ -203,15 +211,10 @@ export class Verification {
     }
   }
 
-  #ownRetention({ linkId, topicId, state }: MirrorRecord): ReturnType<VerifiedMirror['ownRetention']> {
-    const { destination, runtime, topicConfigs, clock } = this.#options.context
-    const configs = runtime(linkId)?.configs
-    if (!configs || logStartFollowsSource(configs)) return undefined
-    const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
-    const oldestKeptMs = retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs))
-    // Nodes that write through the client port apply only `retention.ms`. After a stop, the brokers apply both.
-    const isByAge = destination.appender.comparison === 'record' && state !== 'STOPPED'
-    return { oldestKeptMs, retentionBytes: isByAge ? -1 : retentionBytes }
+  #ownRetention(record: MirrorRecord): ReturnType<VerifiedMirror['ownRetention']> {
+    const { context } = this.#options
+    const configs = context.runtime(record.linkId)?.configs
+    return configs && ownRetentionOf({ ...context, configs }, record)
   }
 
   #source(waiting: (reason: string | undefined) => void): RetryingSource {

@@ -2,6 +2,9 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { MISSING_RECORDS_REMEDY } from '../../comparison/compare-records.ts'
+import { isComparable, type OwnRetention } from '../../comparison/expected-records.ts'
+import { firstSourceRecord } from '../../comparison/source-record.ts'
 import { OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
 import { comparedAt, type Destination, type ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -19,7 +22,7 @@ export interface VerifiedMirror {
   /** The topic has, or may have had, `compact` in its `cleanup.policy`. */
   readonly isCompacted: boolean
   /** Undefined if the mirror's log start offset follows the source's. */
-  readonly ownRetention: () => { readonly oldestKeptMs: number; readonly retentionBytes: number } | undefined
+  readonly ownRetention: () => OwnRetention | undefined
   readonly pace: ReadPace
   readonly signal: AbortSignal
 }
@@ -113,11 +116,37 @@ class PartitionVerification {
         end === 'mirror' ? (await log.refresh()).highWatermark : (await this.#bounds()).source.to,
     }
     const before = progress.uncompared.length
-    const difference = (await comparePartition(ends, range, progress)) ?? (await this.#unendedTransaction(log))
+    const difference =
+      (await this.#missingRecord(bounds)) ??
+      (await comparePartition(ends, range, progress)) ??
+      (await this.#unendedTransaction(log))
     const isWhole = !difference && progress.uncompared.length === before && this.#requested.to === undefined
     const isIncomplete = !isCovered || progress.uncompared.length > before
     const isDeletedEarly = await this.#reportDeletedEarly(bounds, progress, isWhole ? progress.bytes : undefined)
     return { range, difference, isIncomplete: isIncomplete || isDeletedEarly }
+  }
+
+  /** A mirror whose log start offset follows the source's must have every record from its start offset on. */
+  async #missingRecord({ source, mirror }: Bounds): Promise<Difference | undefined> {
+    const { destination, ownRetention } = this.#mirror
+    const record = this.#record()
+    if (ownRetention() || !isComparable(record)) return undefined
+    const { partition, from = 0, to = mirror.from } = this.#requested
+    const range = {
+      topic: record.sourceTopic,
+      partition,
+      from: Math.max(source.from, record.startOffsets[partition] ?? 0, from),
+      to: Math.min(to, mirror.from),
+      isolation: comparedAt(destination.appender.comparison),
+    }
+    const offset = await this.#mirror.source.query((cluster, signal) =>
+      firstSourceRecord(cluster, { ...range, signal }),
+    )
+    if (offset === undefined) return undefined
+    return {
+      offset,
+      message: `the source has this record, but the mirror starts at offset ${mirror.from}. ${MISSING_RECORDS_REMEDY}`,
+    }
   }
 
   /** Equal batches do not help a read_committed consumer that waits for a marker which will never be fetched. */

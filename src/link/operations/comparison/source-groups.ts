@@ -1,9 +1,21 @@
-/** Finds the consumer and share groups of the source that have offsets in the topics of a cutover. */
+/** Finds the consumer and share groups of the source that have offsets in the topics of some mirrors. */
+import type { Clock } from '../../../core/clock.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
-import type { GroupOffset, SourceGroupListing } from '../../ports/index.ts'
+import type { GroupOffset, SourceCluster, SourceGroupListing } from '../../ports/index.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import type { GroupActivity } from '../../tasks/groups/group-activity.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
-import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
+
+export interface GroupsQuery {
+  readonly source: SourceCluster
+  readonly configs: LinkConfigs
+  readonly groupActivity: GroupActivity
+  readonly mirrors: readonly Pick<MirrorRecord, 'sourceTopic'>[]
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
 
 export interface ReadingGroup {
   readonly groupId: string
@@ -13,7 +25,7 @@ export interface ReadingGroup {
   readonly hasMembers: boolean
   readonly isSynced: boolean
   readonly offsets: readonly GroupOffset[]
-  /** The topics outside the cutover in which it has offsets. */
+  /** The other topics in which it has offsets. */
   readonly otherTopics: readonly string[]
 }
 
@@ -22,16 +34,16 @@ export interface ReadingGroups extends Omit<SourceGroupListing, 'groups'> {
 }
 
 /** Rejects if a group that the link syncs may be missing from the result. */
-export async function readingGroups(link: CutoverLink): Promise<ReadingGroup[]> {
+export async function readingGroups(link: GroupsQuery): Promise<ReadingGroup[]> {
   const { groups, problem } = await readGroups(link)
   if (problem && link.configs.must('consumer.offset.sync.enable')) throw problem
   return groups
 }
 
 /** The groups that can be read, and why others may be missing. */
-export async function readGroups(link: CutoverLink): Promise<ReadingGroups> {
+export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
   const { source, configs, signal, groupActivity } = link
-  const topics = new Set(sourceTopicsOf(link))
+  const topics = new Set(link.mirrors.map(({ sourceTopic }) => sourceTopic))
   const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
   const listing = configs.must('consumer.offset.sync.enable')
     ? await listSourceGroups(source, { filters, topicType: 'LOCAL_MIRROR' }, signal)

@@ -1,0 +1,44 @@
+/** Which records of its source a mirror must hold. What the operator has chosen to leave out is no difference. */
+import type { Clock } from '../../core/clock.ts'
+import { retentionLimits } from '../../core/retention-limits.ts'
+import type { LinkConfigs } from '../config/link-configs.ts'
+import { logStartFollowsSource } from '../config/topic-rules.ts'
+import type { Destination } from '../ports/index.ts'
+import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { isOrdinaryLog } from '../state/records/mirror-topic-state.ts'
+
+/** A retention that may have deleted records of the mirror which the source still has. */
+export interface OwnRetention {
+  readonly oldestKeptMs: number
+  /** -1 if nothing is deleted by size. */
+  readonly retentionBytes: number
+}
+
+export interface RetentionParts {
+  readonly destination: Pick<Destination, 'appender'>
+  readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
+  readonly configs: LinkConfigs
+  readonly clock: Clock
+}
+
+/**
+ * Undefined if only the source's log start offset has deleted records of the mirror, at least until it stopped. A topic
+ * that a restore or reverse has made a mirror had a retention of its own before.
+ */
+export function ownRetentionOf(
+  { destination, topicConfigs, configs, clock }: RetentionParts,
+  { topicId, state, history }: MirrorRecord,
+): OwnRetention | undefined {
+  const wasOrdinary = state !== 'STOPPED' && history.some(entry => isOrdinaryLog(entry.state))
+  if (logStartFollowsSource(configs) && !wasOrdinary) return undefined
+  const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
+  const oldestKeptMs = retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs))
+  // Nodes that write through the client port apply only `retention.ms`. After a stop, the brokers apply both.
+  const isByAge = destination.appender.comparison === 'record' && state !== 'STOPPED'
+  return { oldestKeptMs, retentionBytes: isByAge ? -1 : retentionBytes }
+}
+
+/** True if the topic holds its source's log, and no retention of the destination's brokers has applied to it since. */
+export const isComparable = ({ state, stopping }: MirrorRecord): boolean =>
+  stopping === undefined && state !== 'STOPPED' && !isOrdinaryLog(state)

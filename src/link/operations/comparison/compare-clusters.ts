@@ -1,0 +1,138 @@
+/**
+ * The comparison of what applications depend on, read from both clusters. The readiness report, the dry runs and
+ * `verify` use all of it. It changes nothing, and what it cannot read becomes a finding.
+ */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { finding, worstFirst } from '../../../core/findings.ts'
+import { healthReasons } from '../../../core/health-reasons.ts'
+import { listed } from '../../../core/listed.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
+import type { Finding } from '../../api/cutover-api.ts'
+import { compareGroups } from '../../comparison/compare-groups.ts'
+import { isComparable } from '../../comparison/expected-records.ts'
+import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { accessFindings } from './read-access.ts'
+import { readGroupConfigs } from './read-group-configs.ts'
+import { type ReadingGroups, readGroups } from './source-groups.ts'
+
+export type ComparisonContext = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
+
+export interface Compared {
+  readonly linkId: Uuid
+  readonly mirrors: readonly MirrorRecord[]
+  readonly signal: AbortSignal
+}
+
+const WARNINGS_MAX = 10
+
+const notCompared = (subject: string, what: string, error: unknown): Finding => ({
+  ...finding('WARNING', subject, `${what} could not be compared: ${messageOf(error)}`),
+  code: 'NOT_COMPARED',
+})
+
+/** Rejects only if the link does not run on this node. */
+export async function recordFindings(
+  context: ComparisonContext,
+  { linkId, mirrors, signal }: Compared,
+): Promise<Finding[]> {
+  const { runtime, source } = requireRunning(context, linkId)
+  const link = { source, configs: runtime.configs }
+  const unread = new Map<string, string>()
+  const found = await mapAll(mirrors.filter(isComparable), async mirror => {
+    const conditions = await runtime.comparison.compare(link, mirror, signal).catch(error => {
+      unread.set(mirror.mirrorTopic, messageOf(error))
+      return []
+    })
+    return conditions.map(({ code, message }): Finding => {
+      const status = healthReasons[code].readiness === 'blocks' ? 'FAILED' : 'WARNING'
+      return { ...finding(status, mirror.mirrorTopic, `The mirror differs: ${message}.`), code: 'RECORDS_DIFFER' }
+    })
+  })
+  const [cause] = unread.values()
+  return [
+    ...found.flat(),
+    ...(cause === undefined ? [] : [notCompared(listed([...unread.keys()]), 'The records', cause)]),
+  ]
+}
+
+/** Compares the offsets and configs of those of `groups` that the link syncs. Rejects if a cluster cannot be read. */
+export async function groupFindings(
+  context: ComparisonContext,
+  { linkId, mirrors, signal }: Compared,
+  { groups }: ReadingGroups,
+): Promise<Finding[]> {
+  const { runtime, source } = requireRunning(context, linkId)
+  const parts = { source, destination: context.destination, signal }
+  const synced = groups.filter(({ isSynced }) => isSynced)
+  const groupIds = synced.map(({ groupId }) => groupId)
+  const found = await Promise.all([
+    compareGroups(parts, mirrors.filter(isComparable), synced),
+    readGroupConfigs({ ...parts, configs: runtime.configs, groupIds, sync: runtime.groupStates.configs }),
+  ])
+  return found.flat()
+}
+
+async function readAndCompareGroups(context: ComparisonContext, compared: Compared): Promise<Finding[]> {
+  const { runtime, source } = requireRunning(context, compared.linkId)
+  const { configs, groupStates } = runtime
+  if (!configs.must('consumer.offset.sync.enable')) return []
+  const read = await readGroups({
+    ...compared,
+    source,
+    configs,
+    groupActivity: groupStates.activity,
+    clock: context.clock,
+  })
+  const unknown = read.problem ? [notCompared('source', 'Some groups', read.problem)] : []
+  return [...(await groupFindings(context, compared, read)), ...unknown]
+}
+
+/** The findings that need attention, the worst first. It omits mirrors that have stopped, and never rejects. */
+export async function compareClusters(
+  context: ComparisonContext,
+  {
+    linkId,
+    topics,
+    timeoutMs,
+  }: { readonly linkId: Uuid; readonly topics: readonly string[]; readonly timeoutMs: number },
+): Promise<Finding[]> {
+  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(isComparable)
+  if (mirrors.length === 0) return []
+  const { source, health } = context.runtime(linkId) ?? {}
+  if (!source || health?.state !== 'ACTIVE')
+    return [notCompared('source', 'The clusters', health?.message ?? 'the link is not active')]
+  const found = await withDeadline(context.clock, timeoutMs, signal => {
+    const compared = { linkId, mirrors, signal }
+    return source.whileResponding(() =>
+      Promise.all([
+        recordFindings(context, compared),
+        readAndCompareGroups(context, compared).catch(error => [notCompared('source', 'The groups', error)]),
+        accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(({ acls, users }) => [
+          ...acls,
+          ...users,
+        ]),
+      ]),
+    )
+  }).catch(error => [[notCompared('source', 'The clusters', error)]])
+  return found
+    .flat()
+    .filter(({ status }) => status === 'FAILED' || status === 'WARNING')
+    .sort(worstFirst)
+}
+
+/** For the result of a dry run. */
+export function warningsOf(findings: readonly Finding[]): Warning[] {
+  const shown = findings
+    .slice(0, WARNINGS_MAX)
+    .flatMap(({ code = 'CLUSTERS_DIFFER', subject, message, commands }) =>
+      coded(code, `${subject}: ${message}${commands ? ' "lockstep cutover --dry-run" prints the commands.' : ''}`),
+    )
+  const more = findings.length - shown.length
+  const rest = `The comparison has ${more} more findings. "lockstep cutover --dry-run" lists all of them.`
+  return [...shown, ...coded('CLUSTERS_DIFFER', more > 0 && rest)]
+}

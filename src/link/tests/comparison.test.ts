@@ -1,0 +1,157 @@
+/** The comparison of a mirror's records and groups with its source, in health, the dry runs and `verify`. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
+import { buildBatch } from '../../protocol/batches/build-batch.ts'
+import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'
+
+const HOUR_MS = 3_600_000
+const OWN_RETENTION = { 'topic.config.sync.include': 'delete.retention.ms' }
+const selection = { names: ['orders'] }
+
+async function mirroring(
+  t: TestContext,
+  configs: Record<string, string> = {},
+  batchesOf = (_nowMs: number) => [batchAt(0, 10), batchAt(10, 10)],
+) {
+  const fixture = new EngineFixture()
+  await fixture.start()
+  t.after(() => fixture.engine.stop())
+  const [source] = fixture.source.addTopic('orders', 1).partitions
+  source?.append(...batchesOf(fixture.clock.nowMs()))
+  const request = linkRequest('west', { ...syncing, ...configs })
+  await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
+  await fixture.engine.createMirror('west', mirrorRequest('orders'))
+  await fixture.mirrorAll()
+  const topic = fixture.cluster.topicNamed('orders')
+  const log = topic?.logs[0]
+  ok(source && topic && log)
+  const codes = async () => {
+    await fixture.clock.advance(10_000)
+    await fixture.mirrorAll(1)
+    return fixture.engine.describeMirror('west', 'orders').health.reasons.map(({ code }) => code)
+  }
+  const act = async (action: 'promote' | 'failover', validateOnly: boolean) =>
+    (await fixture.engine.alterMirrors('west', action, { selection, validateOnly }))[0]
+  const verify = async () => {
+    const limits = { partitions: undefined, fromOffset: undefined, toOffset: undefined, maxBytesPerSecond: undefined }
+    const { id } = fixture.engine.verifications.begin('west', { selection, ...limits })
+    await fixture.settle()
+    await fixture.clock.advance(1000)
+    await fixture.engine.verifications.ended('west', id)
+    return fixture.engine.verifications.describe('west', id)
+  }
+  return { fixture, source, topic, log, codes, act, verify }
+}
+
+const datedBatch = (baseOffset: number, timeMs: number): Buffer =>
+  buildBatch({
+    baseOffset,
+    leaderEpoch: 0,
+    records: [{ offsetDelta: 0, timestamp: BigInt(timeMs), key: null, value: null }],
+  })
+
+// The mirror stayed HEALTHY, the group was moved forward over the records, and `verify` reported EQUAL.
+test('records that only the source has are reported everywhere, until the source deletes them [comparison: standalone]', async t => {
+  const { fixture, source, log, codes, act, verify } = await mirroring(t)
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  deepEqual(await codes(), [])
+  log.logStartOffset = 10
+
+  deepEqual(await codes(), ['RECORDS_MISSING'])
+  match(
+    (await act('promote', false))?.errorMessage ?? '',
+    /starts at offset 10, but the source has records from offset 0/,
+  )
+  const { warnings = [] } = (await act('failover', true)) ?? {}
+  deepEqual(
+    warnings.map(({ code }) => code).filter(code => /DIFFER|SKIPS/.test(code)),
+    ['RECORDS_DIFFER', 'GROUP_SKIPS_RECORDS'],
+  )
+  const { outcome, findings, topics } = await verify()
+  deepEqual([outcome, topics[0]?.partitions[0]?.difference?.offset], ['DIFFERENT', 0])
+  match(findings.map(({ message }) => message).join(), /would skip offsets 3 to 9 of orders-0/)
+
+  source.logStartOffset = 10
+  deepEqual(await codes(), [])
+  deepEqual([(await verify()).outcome, (await act('promote', true))?.errorMessage], ['EQUAL', null])
+})
+
+test('a promote that was accepted before a purge waits, and says why', async t => {
+  const { fixture, source, log, act } = await mirroring(t)
+  source.append(batchAt(20, 1))
+  equal((await act('promote', false))?.errorMessage, null)
+  log.logStartOffset = 10
+  await fixture.mirrorAll()
+  await fixture.clock.advance(2000)
+  await fixture.settle()
+  const { status, stateTransitionErrors } = fixture.engine.describeMirror('west', 'orders')
+  equal(status, 'PENDING_STOPPED')
+  match(stateTransitionErrors[0]?.message ?? '', /starts at offset 10/)
+})
+
+test('a group that would skip records is not moved', async t => {
+  const { fixture, log } = await mirroring(t)
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  log.logStartOffset = 10
+  await rejects(fixture.engine.moveGroup('west', 'billing'), /would skip offsets 3 to 9 of orders-0/)
+})
+
+test('an offset gap at the start of the source is no missing record', async t => {
+  const { fixture, log, codes, act } = await mirroring(t, {}, () => [batchAt(10, 10)])
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  log.logStartOffset = 10
+  deepEqual(await codes(), [])
+  deepEqual(
+    textsOf((await act('promote', true))?.warnings).filter(text => /skip/.test(text)),
+    [],
+  )
+})
+
+test('a start offset is no difference, but a group below it is', async t => {
+  const { fixture, codes, act, verify } = await mirroring(t, { 'mirror.start.offset.spec': 'latest' })
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  commitAtSource(fixture, 'current', { 'orders/0': 20 })
+  commitAtSource(fixture, 'secret-unsynced', { 'orders/0': 3 })
+  deepEqual(await codes(), [])
+  const skipping = (await verify()).findings.filter(({ code }) => code === 'GROUP_SKIPS_RECORDS')
+  deepEqual(
+    skipping.map(({ status, subject }) => [status, subject]),
+    [['FAILED', 'billing']],
+  )
+  match(textsOf((await act('promote', true))?.warnings).join(), /billing: The group would skip offsets 3 to 19/)
+})
+
+test("a mirror's own retention explains only the records that have expired", async t => {
+  const { fixture, topic, log, codes, act } = await mirroring(t, OWN_RETENTION, nowMs => [
+    datedBatch(0, nowMs - 3 * HOUR_MS),
+    datedBatch(1, nowMs),
+    datedBatch(2, nowMs),
+  ])
+  fixture.cluster.alterConfigs(topic.topicId, new Map([['retention.ms', String(HOUR_MS)]]))
+  log.logStartOffset = 1
+  deepEqual(await codes(), [])
+  log.logStartOffset = 2
+  deepEqual(await codes(), ['RECORDS_DELETED_EARLY'])
+  equal((await act('promote', true))?.errorMessage, null)
+})
+
+test('added partitions are reported until the source has them too', async t => {
+  const { fixture, topic, codes, act } = await mirroring(t)
+  fixture.cluster.growTopic(topic.topicId, 2)
+  deepEqual(await codes(), ['PARTITIONS_ADDED'])
+  match((await act('promote', true))?.errorMessage ?? '', /the mirror has 2 partitions, but the source topic has 1/)
+})
+
+test('a log that cannot be read keeps its last result, and is unknown to a dry run', async t => {
+  const { log, codes, verify } = await mirroring(t)
+  log.logStartOffset = 10
+  deepEqual(await codes(), ['RECORDS_MISSING'])
+  log.isUnreachable = true
+  deepEqual(await codes(), ['RECORDS_MISSING'])
+  match(
+    (await verify()).findings.map(({ code, message }) => `${code} ${message}`).join(),
+    /NOT_COMPARED The records could not/,
+  )
+})
