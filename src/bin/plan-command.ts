@@ -14,7 +14,7 @@ import { linkNameProblem } from '../link/config/topic-rules.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
 import { dependenciesOf, referencedSecurity } from '../plan/client-references.ts'
-import { earlierFiles, earlierNodeId, PlanDirectoryError } from '../plan/files/earlier-files.ts'
+import { earlierFiles, earlierNodes, PlanDirectoryError } from '../plan/files/earlier-files.ts'
 import { writePlan } from '../plan/files/plan-directory.ts'
 import { makePlan } from '../plan/make-plan.ts'
 import { type ClusterAccess, modes, type NodeAddress, type PlanRequest, purposes } from '../plan/plan-request.ts'
@@ -55,7 +55,7 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
   const made = await withAccess('source', options.sourceBootstrapServer, options.sourceCommandConfig, source => {
     const planned = (destination?: ClusterAccess) => {
       requireOwnSecrets(source, destination)
-      return makePlan({ ...settings, source, destination, progress, earlierNodeId: earlierNodeId(found) })
+      return makePlan({ ...settings, source, destination, progress, earlierNodes: earlierNodes(found) })
     }
     return destinationAddress === undefined
       ? planned()
@@ -83,7 +83,7 @@ function choiceOf<T extends string>(flag: string, text: string, allowed: readonl
   return found
 }
 
-function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination' | 'progress'> {
+function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination' | 'progress' | 'earlierNodes'> {
   const { link = 'from-source', bandwidth = '100', sourceAllowsEveryone: allows } = options
   const mode = options.mode === undefined ? undefined : choiceOf('--mode', options.mode, modes)
   const hasDestination = options.destinationBootstrapServer !== undefined

@@ -5,14 +5,16 @@ import { messageOf } from '../core/errors.ts'
 import { applicationsOf } from './applications.ts'
 import { chooseMode, type ModeChoice } from './choose-mode.ts'
 import { estimate, fillOf } from './estimates.ts'
+import { kafkaAddressOf } from './files/node-properties.ts'
+import { chooseNodeIds, joinedNodes, type NodeIds } from './node-ids.ts'
 import type { Plan } from './plan.ts'
 import { planFindings } from './plan-findings.ts'
-import type { PlanRequest } from './plan-request.ts'
+import type { NodeAddress, PlanRequest } from './plan-request.ts'
 import { type ClusterScan, hasTopicWildcard, scanCluster } from './scan/cluster-scan.ts'
 import { deniesAnyTopic, destinationGrants, sourceGrants } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
 import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
-import { freeIdBlock, joinedIdBlock, usedIds } from './scan/used-ids.ts'
+import { usedIds } from './scan/used-ids.ts'
 
 const REST_PORT = 8090
 
@@ -45,6 +47,7 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     (source.acls === undefined && sourceAllowsEveryone !== false && !deniesOthers)
   const whole = { ...source, selected: hidesTopics ? [...source.selected, HIDDEN_TOPIC] : source.selected }
   const basis = { mode: choice.mode, fill: fillOf(whole, brokers), lineBytesPerSecond: request.bytesPerSecond }
+  const nodes = request.nodes.length > 0 ? request.nodes : [{ host: ownHost(choice, destination), restPort: REST_PORT }]
   const facts = {
     hidesTopics,
     request,
@@ -53,8 +56,8 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     applications: applicationsOf(source),
     choice,
     estimates: estimate(whole, basis),
-    nodes: request.nodes.length > 0 ? request.nodes : [{ host: ownHost(choice, destination), restPort: REST_PORT }],
-    idBlock: await idBlockAt(choice.mode === 'joined' ? destination : undefined, request),
+    nodes,
+    ...(await nodeIdsAt(choice.mode === 'joined' ? destination : undefined, nodes, request)),
     grants: { source: ofSource, destination: ofDestination },
     syncsAcls: hasAuthorizer(source) && hasAuthorizer(destination),
     blocksWrites,
@@ -65,9 +68,14 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
   return { ...facts, findings: planFindings(facts) }
 }
 
-async function idBlockAt(joined: ClusterScan | undefined, { earlierNodeId }: PlanRequest): Promise<number> {
-  if (!joined) return freeIdBlock([])
-  return joinedIdBlock(joined, earlierNodeId) ?? freeIdBlock(await usedIds(joined))
+async function nodeIdsAt(
+  joined: ClusterScan | undefined,
+  nodes: readonly NodeAddress[],
+  { earlierNodes }: PlanRequest,
+): Promise<NodeIds> {
+  const addresses = nodes.map(node => kafkaAddressOf(node))
+  if (!joined) return chooseNodeIds(addresses, [], [])
+  return chooseNodeIds(addresses, joinedNodes(joined, earlierNodes), await usedIds(joined))
 }
 
 /**

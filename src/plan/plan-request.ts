@@ -20,6 +20,12 @@ export interface NodeAddress {
   readonly restPort: number
 }
 
+export interface EarlierNode {
+  readonly id: number
+  /** Of its first Kafka listener. */
+  readonly address: string
+}
+
 export interface PlanRequest {
   readonly purpose: (typeof purposes)[number]
   /** The shell command that replaces this plan. */
@@ -33,8 +39,8 @@ export interface PlanRequest {
   readonly selection: ReadonlyMap<string, string>
   /** Empty for one node on this machine. */
   readonly nodes: readonly NodeAddress[]
-  /** The id of a node in the plan that this one replaces. */
-  readonly earlierNodeId?: number | undefined
+  /** The nodes of the plan that this one replaces. */
+  readonly earlierNodes: readonly EarlierNode[]
   /** The source's `allow.everyone.if.no.acl.found`, if the operator has stated it. */
   readonly sourceAllowsEveryone: boolean | undefined
   /** The assumed rate of the line. */

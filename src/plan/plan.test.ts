@@ -7,11 +7,12 @@ import { applicationsOf } from './applications.ts'
 import { chooseMode } from './choose-mode.ts'
 import { dependenciesOf, referencedSecurity } from './client-references.ts'
 import { estimate } from './estimates.ts'
-import { earlierNodeId } from './files/earlier-files.ts'
+import { earlierNodes } from './files/earlier-files.ts'
 import { propertiesText } from './files/node-properties.ts'
+import { chooseNodeIds, joinedNodes } from './node-ids.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
-import { freeIdBlock, joinedIdBlock, usedIds } from './scan/used-ids.ts'
+import { freeIdBlock, usedIds } from './scan/used-ids.ts'
 
 const topic = (more: Partial<TopicInventory> = {}): TopicInventory => ({
   name: 'orders',
@@ -92,13 +93,20 @@ test('the nodes get ids above those of stopped brokers and of controllers', asyn
 })
 
 test('a plan keeps the ids of the plan that it replaces, once one of its nodes has joined', () => {
-  const text = '# A node\nnode.id=1001\nlog.dirs=data-1001\n'
-  const earlierId = earlierNodeId({ ofPlan: new Map([['node-1.properties', text]]), foreign: [] })
-  const blockWith = (name: string, replicaNodes: number[]) =>
-    joinedIdBlock({ topics: [{ name, partitions: [{ replicaNodes }] }] } as unknown as ClusterScan, earlierId)
-  strictEqual(blockWith('__lockstep_state', [1002, 1001, 1]), 1000)
-  strictEqual(blockWith('__lockstep_state', [2001, 1001]), undefined)
-  strictEqual(blockWith('orders', [1001]), undefined)
+  const file = (id: number, host: string) =>
+    [`node-${id % 10}.properties`, `# A node\nnode.id=${id}\nlisteners=A://${host}:1,B://${host}:2\n`] as const
+  const idsOf = (hosts: string, replicaNodes: number[], files = [file(1001, 'a'), file(1002, 'b')]) => {
+    const scan = { topics: [{ name: '__lockstep_state', partitions: [{ replicaNodes }] }] } as unknown as ClusterScan
+    const joined = joinedNodes(scan, earlierNodes({ ofPlan: new Map(files), foreign: [] }))
+    const addresses = [...hosts].map(host => `${host}:1`)
+    return chooseNodeIds(addresses, joined, replicaNodes).nodeIds
+  }
+  deepStrictEqual(idsOf('ab', [1002, 1001, 1]), [1001, 1002])
+  deepStrictEqual(idsOf('b', [1002, 1001, 1]), [1002])
+  deepStrictEqual(idsOf('bc', [1002, 1001, 1]), [1002, 1001])
+  deepStrictEqual(idsOf('cba', [1002, 1001, 1003]), [1004, 1002, 1001])
+  deepStrictEqual(idsOf('ab', [7, 1], [file(7, 'a')]), [7, 1001])
+  deepStrictEqual(idsOf('ab', [2001, 1001]), [3001, 3002])
 })
 
 test('an estimate subtracts the write rate, and is unknown if a size is', () => {

@@ -4,11 +4,12 @@ import type { Grant } from '../core/grant-options.ts'
 import type { Applications } from './applications.ts'
 import type { ModeChoice } from './choose-mode.ts'
 import type { Estimates } from './estimates.ts'
+import type { NodeIds } from './node-ids.ts'
 import type { NodeAddress, PlanRequest } from './plan-request.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { SourceScan } from './scan/source-scan.ts'
 
-export interface Plan {
+export interface Plan extends NodeIds {
   readonly request: PlanRequest
   readonly source: SourceScan
   readonly destination: ClusterScan | undefined
@@ -17,8 +18,6 @@ export interface Plan {
   readonly estimates: Estimates
   /** The nodes that get a properties file. */
   readonly nodes: readonly NodeAddress[]
-  /** A multiple of 1,000. No known broker or controller of the destination has one of the thousand ids from there. */
-  readonly idBlock: number
   readonly grants: { readonly source: readonly Grant[]; readonly destination: readonly Grant[] }
   /** The source may have selected topics that the principal cannot see. */
   readonly hidesTopics: boolean

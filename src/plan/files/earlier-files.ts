@@ -6,6 +6,7 @@ import { lstat, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../../core/errors.ts'
 import { readUserText } from '../../core/user-file.ts'
+import type { EarlierNode } from '../plan-request.ts'
 
 /** The operator must change the directory, or choose another one. */
 export class PlanDirectoryError extends Error {}
@@ -50,11 +51,12 @@ export async function earlierFiles(directory: string): Promise<EarlierFiles> {
   return { ofPlan, foreign: names.filter(name => !ofPlan.has(name)) }
 }
 
-export function earlierNodeId({ ofPlan }: EarlierFiles): number | undefined {
-  const text = [...ofPlan].find(([name]) => NODE_FILE.test(name))?.[1] ?? ''
-  const id = /^node\.id\s*=\s*(\d+)$/m.exec(text)?.[1]
-  return id === undefined ? undefined : Number(id)
-}
+export const earlierNodes = ({ ofPlan }: EarlierFiles): EarlierNode[] =>
+  [...ofPlan].flatMap(([name, text]) => {
+    const id = NODE_FILE.test(name) ? /^node\.id\s*=\s*(\d+)$/m.exec(text)?.[1] : undefined
+    const address = /^listeners\s*=\s*\w+:\/\/([^,\s]+)/m.exec(text)?.[1] ?? ''
+    return id === undefined ? [] : { id: Number(id), address }
+  })
 
 /** Undefined for a link or a directory, which no plan writes. */
 async function textOf(path: string): Promise<string | undefined> {

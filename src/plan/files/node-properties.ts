@@ -132,7 +132,7 @@ export function nodeProperties(plan: Plan, node: NodeAddress, place: PlanPlace):
 
 function ofMode(plan: Plan, node: NodeAddress, place: PlanPlace): Entries {
   const { destination, choice, estimates } = plan
-  const nodeId = plan.idBlock + 1 + plan.nodes.indexOf(node)
+  const nodeId = plan.nodeIds[plan.nodes.indexOf(node)]
   const data = ['log.dirs', join(place.directory, `data-${nodeId}`)] as const
   if (!destination) return [['node.id', String(nodeId)], ['listeners', `PLAINTEXT://${kafkaAddressOf(node)}`], data]
   if (choice.mode === 'client')

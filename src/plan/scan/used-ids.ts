@@ -37,16 +37,7 @@ export async function usedIds({ access, brokers, topics, brokerConfig }: Cluster
   return [...new Set(ids)].filter(id => id >= 0)
 }
 
-/**
- * The block of an earlier plan, if one of its nodes has joined. New ids would not match the nodes' data directories. The
- * preferred leader of the state topic is always a node.
- */
-export function joinedIdBlock({ topics }: ClusterScan, earlierId: number | undefined): number | undefined {
-  const nodeId = topics.find(({ name }) => name === '__lockstep_state')?.partitions[0]?.replicaNodes[0]
-  if (earlierId === undefined || nodeId === undefined) return undefined
-  const block = Math.floor(earlierId / BLOCK)
-  return Math.floor(nodeId / BLOCK) === block ? block * BLOCK : undefined
-}
+export const blockOf = (id: number): number => id - (id % BLOCK)
 
 /** The start of a thousand ids without a used one. Clusters number upwards, so it lies above them if it can. */
 export function freeIdBlock(used: readonly number[]): number {
