@@ -3,6 +3,7 @@ import { onAbort } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
 import { type BatchHeader, hasProducerId, isSequenceAfter } from '../../protocol/batches/batch-header.ts'
+import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { ErrorCode, errorName, errorOf } from '../../protocol/errors.ts'
 import { type AppendOutcome, failedAppend } from '../../replica/append-from-client.ts'
@@ -60,10 +61,29 @@ export async function outcomeOfFlight(flight: Flight, sent: Promise<ForwardResul
   const endOffset = baseOffset + header.recordCount
   // The source recognizes the retry of a batch that its retention has deleted, and that the mirror has skipped.
   const isDeleted = result.logStartOffset >= endOffset
-  // The mirror has other records at an offset that the source has issued twice.
-  if (baseOffset < endBefore && !isDeleted && (producerEnd(flight) ?? -1) < endOffset)
-    return uncertain(`The source has lost records that the mirror ${partition.name} has.`)
-  return await acknowledgment(flight, { baseOffset, logAppendTimeMs })
+  const isDoubtful = baseOffset < endBefore && !isDeleted && (producerEnd(flight) ?? -1) < endOffset
+  const failure = isDoubtful ? await unlessMirroredAt(flight, baseOffset) : undefined
+  return failure ?? (await acknowledgment(flight, { baseOffset, logAppendTimeMs }))
+}
+
+/**
+ * Undefined if the mirror has the batch at this offset, although it has forgotten the producer. Producers expire by the
+ * timestamps of their records. Another batch there means that the source has issued the offset twice.
+ */
+async function unlessMirroredAt(flight: Flight, offset: number): Promise<AppendOutcome | undefined> {
+  const { partition, header } = flight
+  const lost = uncertain(`The source has lost records that the mirror ${partition.name} has.`)
+  if (!hasProducerId(header)) return lost
+  const reading = partition.whole.read({ offset, maxBytes: 1, maxOffset: Infinity, minOneBatch: true })
+  const read = await within(
+    flight,
+    reading.catch(() => 'failed' as const),
+  )
+  if (read === 'interrupted') return moved(partition)
+  if (typeof read === 'string') return uncertain(`The mirror ${partition.name} cannot be read at offset ${offset}.`)
+  const found = read.kind === 'batches' ? batchesIn(read.records).next().value : undefined
+  const keys = ['producerId', 'producerEpoch', 'baseSequence'] as const
+  return found?.baseOffset === offset && keys.every(key => found[key] === header[key]) ? undefined : lost
 }
 
 /** Undefined unless the batch is among its producer's last five in the mirror. Never rejects. */

@@ -260,12 +260,27 @@ test('after a failover, local records do not acknowledge a batch that only the s
 })
 
 test('an offset at which the mirror has another record acknowledges nothing', async () => {
+  for (const batch of [plain(1), sequenced(0)]) {
+    const fixture = await ForwardingFixture.start()
+    const mirror = new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas)
+    await mirror.append(plain(9), { endOffset: 0, leaderEpoch: 0 })
+    const seen = responses(fixture.connect()({ orders: batch }))
+    await fixture.run()
+    deepEqual(seen, ['REQUEST_TIMED_OUT'])
+  }
+})
+
+test('a retry is acknowledged although its old timestamps have made the mirror forget the producer', async () => {
   const fixture = await ForwardingFixture.start()
-  const mirror = new MirrorWriter(fixture.node.partition('orders'), fixture.node.replicas)
-  await mirror.append(plain(9), { endOffset: 0, leaderEpoch: 0 })
-  const seen = responses(fixture.connect()({ orders: plain(1) }))
+  const old = () => sequenced(0, { records: [{ timestamp: NOW - 2n * 86_400_000n, key: null, value: null }] })
+  const first = responses(fixture.connect()({ orders: old() }))
   await fixture.run()
-  deepEqual(seen, ['REQUEST_TIMED_OUT'])
+  const { log } = fixture.node.partition('orders')
+  log.removeExpiredProducers()
+  deepEqual([...log.producers()], [])
+  const retried = responses(fixture.connect()({ orders: old() }))
+  await fixture.run()
+  deepEqual([first, retried, (await fixture.headers(fixture.source)).length], [[0], [0], 1])
 })
 
 /** The source's retention deletes all its records before the mirror has fetched them. */
