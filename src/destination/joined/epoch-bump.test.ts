@@ -109,3 +109,11 @@ test('without a Kafka broker in sync, an epoch ends through the standby, or else
   await alone.end()
   deepEqual(alone.cluster.commands, ['resign'])
 })
+
+// The remedy for a broker that is lost for good is to unregister it, and a failover must then finish.
+test('an epoch ends without a reassignment, which Kafka would reject, if a replica is unregistered', async () => {
+  const { cluster, begin, end } = fixture([1001, 1002, 1, 2, 3], [1001, 1002, 1])
+  await rejects(begin(), /replica 3 is unregistered\. Reassign it without 3/)
+  await end()
+  deepEqual(cluster.commands, ['resign'])
+})

@@ -42,6 +42,11 @@ export class EpochBump {
     // Adding a stopped broker can stay pending for days. It is no blocker, because reordering replicas preserves it.
     if (before.removingReplicas.length > 0 || (isPending(before) && !isStalled(controller.image, before)))
       throw new Error(`partition ${partition} cannot be truncated during a reassignment`)
+    const gone = this.#unregistered(before)
+    if (gone !== undefined)
+      throw new Error(
+        `partition ${partition} cannot be truncated while its replica ${gone} is unregistered. Reassign it without ${gone}`,
+      )
     const topic = this.#nameOf(topicId)
     const about = { topic, partition }
     const node = this.#options.forwards(topicId) ? this.#inSync(before, 'node') : undefined
@@ -72,9 +77,15 @@ export class EpochBump {
   async end(topicId: Uuid, partition: number): Promise<void> {
     const before = this.#placed(topicId, partition)
     if (before.leader !== this.#options.brokerId) return
-    const node = isPending(before) ? undefined : this.#inSync(before, 'node')
+    const canReorder = !isPending(before) && this.#unregistered(before) === undefined
+    const node = canReorder ? this.#inSync(before, 'node') : undefined
     if (node === undefined) this.#options.resign()
     else await this.#passTo(node, { topic: this.#nameOf(topicId), partition }, before)
+  }
+
+  /** Kafka rejects every order of the replicas while one of them is unregistered. */
+  #unregistered({ replicas }: PartitionImage): number | undefined {
+    return replicas.find(id => !this.#options.controller.image.brokers.has(id))
   }
 
   /** Another replica of this kind that can lead. */
