@@ -19,6 +19,8 @@ export interface PartitionStanding {
   readonly inSync: readonly number[]
   /** The planned Kafka brokers that are not in `inSync`. */
   readonly missing: readonly number[]
+  /** Those of `missing` that are running. */
+  readonly catchingUp: readonly number[]
 }
 
 export const planOf = (image: MetadataImage, topic: TopicImage): HandOverPlan => ({
@@ -53,17 +55,19 @@ export function standingOf(
   if (!placed) throw new RangeError(`topic ${topic.name} has no partition ${partition}`)
   const java = javaReplicas(image, reassignmentGoal(placed))
   const wanted = plan.replicas[partition]?.length ? plan.replicas[partition] : java
-  const canLead = (id: number): boolean => {
+  const isRunning = (id: number): boolean => {
     const broker = image.brokers.get(id)
-    return broker !== undefined && isJavaBroker(image, id) && isActiveBroker(broker) && placed.isr.includes(id)
+    return broker !== undefined && isJavaBroker(image, id) && isActiveBroker(broker)
   }
   // Plan order preserves the planned preferred leader.
-  const inSync = [...new Set([...wanted, ...java])].filter(canLead)
+  const inSync = [...new Set([...wanted, ...java])].filter(id => isRunning(id) && placed.isr.includes(id))
+  const missing = wanted.filter(id => !inSync.includes(id))
   return {
     partition,
     leader: placed.leader,
     isOurs: placed.replicas.some(id => !isJavaBroker(image, id)),
     inSync,
-    missing: wanted.filter(id => !inSync.includes(id)),
+    missing,
+    catchingUp: missing.filter(isRunning),
   }
 }

@@ -211,6 +211,15 @@ test('a node that somebody unregistered has its mirrors still, and a release lea
   ok(fence.isTakenAway(orders, 0))
 })
 
+test('a broker that is running but behind needs no restart', async () => {
+  const { cluster, fence } = fixture()
+  await fence.restore(orders)
+  loseBroker2(cluster)
+  cluster.brokers.set(2, javaBroker(2))
+  const { warnings } = await fence.preview(orders, 'failover')
+  match(textsOf(warnings).join(), /Wait for broker 2 to catch up, or accept fewer copies/)
+})
+
 test('with a broker down a promote waits where the topic asks for two, and a failover goes on with the one that is there', async () => {
   const { cluster, fence } = fixture()
   await fence.restore(orders)

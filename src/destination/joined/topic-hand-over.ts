@@ -333,8 +333,16 @@ function blockerOf(standing: PartitionStanding, action: StopAction, minIsr: numb
   if (action === 'failover' || inSync.length >= required) return undefined
   return (
     `the ISR has ${inSync.length} of the ${required} Kafka brokers that ${MIN_ISR} requires. ` +
-    `Restart broker ${missing.join(', ')} or lower ${MIN_ISR}`
+    `${remedyFor([standing])} or lower ${MIN_ISR}`
   )
+}
+
+function remedyFor(standings: readonly PartitionStanding[]): string {
+  const running = new Set(standings.flatMap(({ catchingUp }) => catchingUp))
+  const stopped = new Set(standings.flatMap(({ missing }) => missing).filter(id => !running.has(id)))
+  return stopped.size > 0
+    ? `Restart broker ${[...stopped].join(', ')}`
+    : `Wait for broker ${[...running].join(', ')} to catch up`
 }
 
 function minIsrWarnings(
@@ -344,14 +352,13 @@ function minIsrWarnings(
 ): Warning[] {
   const short = standings.filter(standing => standing.inSync.length < requiredInSync(standing, minIsr))
   if (short.length === 0) return []
-  const brokers = [...new Set(short.flatMap(({ missing }) => missing))].join(', ')
   const fewest = Math.max(1, Math.min(...short.map(({ inSync }) => inSync.length)))
   return coded(
     'WRITES_REFUSED',
     `${short.length} of ${partitions.length} partitions of '${name}' have too few in-sync brokers ` +
       `for ${MIN_ISR}=${minIsr}. ` +
       'After the failover, writes with acks=all fail with NOT_ENOUGH_REPLICAS, and consumers see no new records. ' +
-      `Restart broker ${brokers}, or accept fewer copies: kafka-configs.sh --bootstrap-server BROKER --alter ` +
+      `${remedyFor(short)}, or accept fewer copies: kafka-configs.sh --bootstrap-server BROKER --alter ` +
       `--topic ${name} --add-config ${MIN_ISR}=${fewest}`,
   )
 }

@@ -133,7 +133,7 @@ export async function continueStop(context: Context, id: MirrorId, phase: Phase)
   } catch (error) {
     // If the topic was deleted meanwhile, this throws that the mirror does not exist, which is the better error.
     const record = context.changes.current(id)
-    const reason = error instanceof MirrorLogConflict ? `the log is in use: ${error.message}` : messageOf(error)
+    const reason = messageOf(error)
     const action = record.stopping?.action ?? 'failover'
     context.runtime(id.linkId)?.stopBlockers.set(record.topicId, reason)
     throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, action, step, reason }, error)
