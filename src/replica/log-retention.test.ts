@@ -169,3 +169,19 @@ test('the second check refuses a deletion that neither time nor size justifies, 
     await bench.close()
   }
 })
+
+test('a decision that is outdated when the second check ends is no incident', async () => {
+  const outdated = { reason: 'retention_size', endOffset: 3, keptBytes: 1000, retentionBytes: 600 } as const
+  for (const change of ['sizes', 'truncation']) {
+    const { bench, partition, retention, advance, incidents } = await given({ retentionMs: -1, retentionBytes: 600 })
+    let decisions = 0
+    partition.log.retentionEvidence = async () => {
+      if (change === 'truncation') partition.truncated()
+      return change === 'sizes' && decisions++ > 0 ? undefined : outdated
+    }
+    await advance(MINUTE_MS)
+    deepStrictEqual([partition.log.logStartOffset, incidents], [0, []])
+    await retention.close()
+    await bench.close()
+  }
+})

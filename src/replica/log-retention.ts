@@ -1,10 +1,16 @@
 /** Periodically deletes old segments of led partitions, by `retention.ms` and `retention.bytes`. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { CHECKED_BYTES, checkRetention, type RetentionVerdict } from '../client/retention-check.ts'
+import {
+  CHECKED_BYTES,
+  checkRetention,
+  type PlannedDeletion,
+  type RetentionVerdict,
+} from '../client/retention-check.ts'
 import type { Clock, Timer } from '../core/clock.ts'
 import { repeat } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
+import type { RetentionEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
 import type { RetentionLimits, RetentionRefusal } from '../core/retention-limits.ts'
 import type { Uuid } from '../core/uuid.ts'
@@ -31,8 +37,8 @@ export interface LogRetentionOptions {
 
 interface Decision {
   readonly endOffset: number
-  readonly limits: RetentionLimits
-  readonly nowMs: number | undefined
+  /** Undefined for a tail. */
+  readonly ofSegments: RetentionEvidence | undefined
 }
 
 /** Kafka's delay before the first check. */
@@ -111,42 +117,66 @@ export class LogRetention {
 
   /** The decision can wait for a Kafka broker, so it is made outside the write queue. */
   async #retain(partition: Partition, nowMs: number | undefined): Promise<void> {
-    const { log, highWatermark, leaderEpoch, truncations } = partition
+    const { leaderEpoch, truncations } = partition
     const limits = this.#limitsOf(partition)
     if (!limits) return
-    const { isPartial } = log.tail
-    const ofSegments = isPartial ? undefined : await log.retentionEvidence(highWatermark, { nowMs, limits })
-    const endOffset = isPartial ? await expiredEnd(partition, limits, nowMs) : (ofSegments?.endOffset ?? 0)
-    // After a drop, the local segments say nothing about the records before them.
-    if (endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial) return
-    const verdict = await this.#secondCheck(partition, { endOffset, limits, nowMs })
-    if (!verdict || verdict.kind === 'refused') return
+    // The decision is void if the limits have changed, or if other records may have taken these offsets.
+    const isCurrent = (): boolean =>
+      partition.leaderEpoch === leaderEpoch &&
+      partition.truncations === truncations &&
+      isDeepStrictEqual(this.#limitsOf(partition), limits)
+    const decision = await decide(partition, limits, nowMs)
+    if (!decision) return
+    const verdict = await this.#secondCheck(partition, { endOffset: decision.endOffset, limits, nowMs })
+    if (!verdict) return
+    if (verdict.kind === 'refused') {
+      // The second check corrects the recorded sizes, and the log may have changed while it was reading.
+      const again = isCurrent() ? await decide(partition, limits, nowMs) : undefined
+      if (again && again.endOffset >= decision.endOffset && isCurrent()) await this.#report(partition, verdict.reason)
+      return
+    }
     // Only a local segment shows when its records were written.
-    const evidence = ofSegments ?? (verdict.kind === 'justified' ? verdict.evidence : undefined)
+    const evidence = decision.ofSegments ?? (verdict.kind === 'justified' ? verdict.evidence : undefined)
     if (!evidence) return
     await partition.writes.run(async () => {
-      // The decision is void if the limits have changed, or if other records may have taken these offsets.
-      const isCurrent = partition.leaderEpoch === leaderEpoch && partition.truncations === truncations
-      if (!isCurrent || !isDeepStrictEqual(this.#limitsOf(partition), limits)) return
+      if (!isCurrent()) return
       await deleteBelow(partition, Math.min(evidence.endOffset, partition.highWatermark), evidence)
       partition.logStartMoved()
     })
   }
 
   /** Undefined if the log could not be read. */
-  async #secondCheck(partition: Partition, decision: Decision): Promise<RetentionVerdict | undefined> {
-    const { topicId, index, name, log, whole } = partition
-    const keptBytes = () => bytesFrom(partition, decision.endOffset)
-    const deletion = { ...decision, startOffset: log.logStartOffset, keptBytes }
-    const verdict = await checkRetention({ read: batchReader(whole, CHECKED_BYTES) }, deletion).catch(error => {
+  async #secondCheck(
+    partition: Partition,
+    planned: Pick<PlannedDeletion, 'endOffset' | 'limits' | 'nowMs'>,
+  ): Promise<RetentionVerdict | undefined> {
+    const { name, log, whole } = partition
+    const keptBytes = () => bytesFrom(partition, planned.endOffset)
+    const deletion = { ...planned, startOffset: log.logStartOffset, keptBytes }
+    return await checkRetention({ read: batchReader(whole, CHECKED_BYTES) }, deletion).catch(error => {
       this.#logger.warn('retention was not applied', { partition: name, error: messageOf(error) })
+      return undefined
     })
-    if (verdict?.kind !== 'refused') return verdict ?? undefined
-    const { reason } = verdict
+  }
+
+  async #report({ topicId, index, name }: Partition, reason: string): Promise<void> {
     this.#logger.error(reason, { partition: name })
     await this.#options.onRefused(topicId, { partition: index, reason, repeatMs: this.#options.intervalMs })
-    return verdict
   }
+}
+
+/** Undefined if nothing is to be deleted. */
+async function decide(
+  partition: Partition,
+  limits: RetentionLimits,
+  nowMs: number | undefined,
+): Promise<Decision | undefined> {
+  const { log, highWatermark } = partition
+  const { isPartial } = log.tail
+  const ofSegments = isPartial ? undefined : await log.retentionEvidence(highWatermark, { nowMs, limits })
+  const endOffset = isPartial ? await expiredEnd(partition, limits, nowMs) : (ofSegments?.endOffset ?? 0)
+  // After a drop, the local segments say nothing about the records before them.
+  return endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial ? undefined : { endOffset, ofSegments }
 }
 
 const timesOf = (clock: Clock) => ({ wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
