@@ -93,7 +93,7 @@ test('synced ACLs close a mirror and a group to everyone but the nodes, until th
   await withdraw(successor)
   deepEqual(new Set(bench.acls()), new Set(synced))
   await createMirror(successor, 'next')
-  ok(may('link', 'READ', 'billing', 'GROUP'))
+  ok(may('link', 'READ', 'billing', 'GROUP') && may('link', 'ALTER_CONFIGS', 'billing', 'GROUP'))
 })
 
 test('synced wildcards and cluster ACLs leave the nodes their own resources, also after a restart', async t => {

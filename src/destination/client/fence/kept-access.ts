@@ -72,7 +72,7 @@ function contains(outer: ResourcePattern, inner: ResourcePattern): boolean {
 function needsWithin(pattern: ResourcePattern, hasMirrors: boolean): [ResourcePattern, readonly number[]] | undefined {
   const { resourceType } = pattern
   if (resourceType === AclResource.CLUSTER) return [pattern, [ALTER, CREATE]]
-  if (resourceType === AclResource.GROUP && hasMirrors) return [pattern, [READ]]
+  if (resourceType === AclResource.GROUP && hasMirrors) return [pattern, [READ, ALTER_CONFIGS]]
   const operations = OWN_OPERATIONS.get(resourceType)
   const own = { resourceType, resourceName: OWN_PREFIX, patternType: AclPattern.PREFIXED }
   if (operations && contains(pattern, own)) return [own, operations]
