@@ -3,3 +3,8 @@
 /** A sentence for a topic that gets markers although its source has none at those offsets. */
 export const CONTROL_BATCH_READERS: string =
   'segmentio/kafka-go and kafka-python before 2.0.6 deliver each marker as a message.'
+
+/** The end of a sentence about a partition whose last offset is a marker. */
+export const LAST_OFFSET_READERS: string =
+  'a reader that waits for a record at the last offset waits until the next record arrives. ' +
+  "Make it compare the consumer's position with the end offset, or produce a record."

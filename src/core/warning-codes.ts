@@ -29,6 +29,8 @@ export const warningCodes = {
   TOMBSTONE_RISK: 'The source may remove tombstones before they are mirrored.',
   FILLERS: 'Consumers can read records that only use up offsets.',
   CONTROL_BATCHES: 'The topic has or gets markers, which some clients cannot read.',
+  ENDS_WITH_MARKER:
+    'A partition ends with a marker, so a reader that waits for a record at its last offset does not finish.',
   SPLIT_TRANSACTIONS: 'The failover may have kept only a part of some transactions.',
   OPEN_TRANSACTIONS: 'The source has open transactions, or they could not be listed.',
   RETENTION_DELETES: 'Retention deletes records soon after the stop, or its effect is unknown.',

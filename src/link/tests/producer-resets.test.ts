@@ -33,7 +33,7 @@ test('a failover resets the colliding ids after the stop offset, as its dry run 
   for (const validateOnly of [true, false]) {
     const row = await failOver(validateOnly)
     deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset], [3, 6])
-    deepEqual([row?.overlappingProducerIds, textsOf(row?.warnings)], [[4, 9], []])
+    deepEqual([row?.overlappingProducerIds, row?.warnings?.map(({ code }) => code)], [[4, 9], ['ENDS_WITH_MARKER']])
   }
   deepEqual(markers(), expectedMarkers)
   await fixture.engine.stop()
@@ -63,7 +63,7 @@ test('the node takes the leadership from a Kafka broker to write the markers', a
   const { fixture, log, failOver, markers } = await setUp()
   log.isLedByKafka = true
   match(textsOf((await failOver(true))?.warnings).join(), /If that fails, the source's producer ids 4, 9 are not reset/)
-  deepEqual([textsOf((await failOver())?.warnings), markers()], [[], expectedMarkers])
+  deepEqual([(await failOver())?.warnings?.map(({ code }) => code), markers()], [['ENDS_WITH_MARKER'], expectedMarkers])
   await fixture.engine.stop()
 })
 
@@ -88,7 +88,10 @@ test('a forwarded producer takes no offset, and a Kafka leader that cannot recog
       const row = await failOver(validateOnly)
       if (isLedByKafka) match(textsOf(row?.warnings).join(), /the forwarded producers 20 lose their sequence numbers/)
       else
-        deepEqual([row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, textsOf(row?.warnings)], [5, 8, []])
+        deepEqual(
+          [row?.partitions[0]?.stopOffset, row?.partitions[0]?.endOffset, row?.warnings?.map(({ code }) => code)],
+          [5, 8, ['ENDS_WITH_MARKER']],
+        )
     }
     await fixture.engine.stop()
   }

@@ -4,7 +4,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
-import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
+import { CONTROL_BATCH_READERS, LAST_OFFSET_READERS } from '../../../core/control-batch-readers.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
@@ -98,6 +98,7 @@ function markerWarnings({ appender }: ClientHandOverOptions, topicId: Uuid, part
       marked.length > 0 && `markers have filled offset gaps in partition ${listed(marked)}. ${MARKER_EFFECTS}`,
     ),
     ...sealWarnings('would end a failover', unsealed),
+    ...coded('ENDS_WITH_MARKER', unsealed.length > 0 && `after such a failover, ${LAST_OFFSET_READERS}`),
   ]
 }
 

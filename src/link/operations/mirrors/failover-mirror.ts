@@ -4,7 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { firstLosses, keepsHistory, stopEffectText, stopLossText } from '../../../core/lost-range.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import type { Phase, Phases } from '../../../core/phases.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning, warned } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
@@ -13,6 +13,7 @@ import { type FinalLog, MirrorLogConflict, type MirrorLogState } from '../../por
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import {
+  disturbedPartitions,
   forwardingKeyOf,
   type MirrorRecord,
   type RecoveryChoice,
@@ -23,6 +24,7 @@ import { withHistory } from '../../state/transition.ts'
 import { previewHandOver } from '../../tasks/promotion/hand-over-preview.ts'
 import { splitTransactionsOf } from '../../views/recovery-view.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
+import { endMarkerWarnings, plannedMarkerWarnings } from '../stop/end-markers.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
 import { ownPartitions, type StopContext, stopMirror, stopPointsOf } from '../stop/stop-mirror.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
@@ -129,7 +131,10 @@ export async function continueStop(context: Context, id: MirrorId, phase: Phase)
       stopMirror(context, id, { ...phase, begin }),
     )
     context.runtime(id.linkId)?.stopBlockers.delete(record.topicId)
-    return { ...resultOf(record.stopPoints, endOffsets), ...report }
+    const marked = record.stopPoints.flatMap(({ partition, stopOffset }) =>
+      (endOffsets[partition] ?? -1) > stopOffset && !disturbedPartitions(record).includes(partition) ? partition : [],
+    )
+    return { ...resultOf(record.stopPoints, endOffsets), ...warned(report, endMarkerWarnings(marked)) }
   } catch (error) {
     // If the topic was deleted meanwhile, this throws that the mirror does not exist, which is the better error.
     const record = context.changes.current(id)
@@ -216,7 +221,7 @@ async function previewLogs(
       endOffsets[partition] = end + markers
       if (state.loss !== undefined) losses.set(partition, state)
     }
-    return { ...resultOf(points, endOffsets), warnings, losses }
+    return { ...resultOf(points, endOffsets), warnings: [...warnings, ...plannedMarkerWarnings(logs)], losses }
   } catch (error) {
     if (!(error instanceof NodeUnreachable)) throw error
     const warning =

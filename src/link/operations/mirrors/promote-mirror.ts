@@ -3,8 +3,9 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { type Phase, Phases } from '../../../core/phases.ts'
+import { within } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, distinct } from '../../../core/warnings.ts'
+import { coded, distinct, warned } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { overlapsMax } from '../../mirror/partition/stop-point.ts'
 import { conditionOf, NotLinkCoordinator } from '../../ports/index.ts'
@@ -22,6 +23,7 @@ import { checkMirror, type MirrorCheck } from '../../tasks/promotion/mirror-chec
 import { hasStopped, isPromoted } from '../../tasks/promotion/promotion-units.ts'
 import { RECENT_MS } from '../../tasks/topics/source-activity.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
+import { plannedMarkerWarnings } from '../stop/end-markers.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
@@ -42,6 +44,8 @@ type Context = Pick<
   | 'nodes'
 >
 
+const MARKER_PREVIEW_MS = 500
+
 const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records stay at the source.'
 
 /**
@@ -57,8 +61,13 @@ export async function promoteMirror(
     // The check runs outside the mirror's queue, so that a failover never waits for an unresponsive source.
     const check = await assertPromotable(context, id)
     await phase.barrier()
+    // The dry run reports a log that cannot be read. The promote itself waits for it anyway.
+    const { logs } = await within(previewLogs(context, check), context.clock, MARKER_PREVIEW_MS).catch(() => ({
+      logs: [],
+    }))
+    await phase.barrier()
     await accept(context, check.record, { phase, joinUnit })
-    return resultOf(check)
+    return warned(resultOf(check), plannedMarkerWarnings(logs))
   })
 }
 
@@ -136,15 +145,16 @@ export async function previewPromote(
   return await withRetentionAtRisk(context, check.record, result)
 }
 
+const previewLogs = ({ destination }: Context, { record, logs }: PromoteCheck) =>
+  destination.handOver.previewLogs(record.topicId, [...logs.keys()], forwardingKeyOf(record))
+
 /** Adds what the handover would leave in the logs. That blocks no promote, so a failed read is only a warning. */
-async function withHandOver({ destination }: Context, check: PromoteCheck): Promise<ActionResult> {
-  const { logs, warnings } = await destination.handOver
-    .previewLogs(check.record.topicId, [...check.logs.keys()], forwardingKeyOf(check.record))
-    .catch(error => ({
-      logs: [],
-      warnings: coded('END_UNKNOWN', `The markers of the handover are unknown: ${messageOf(error)}`),
-    }))
-  const handOverWarnings = distinct([...check.warnings, ...warnings])
+async function withHandOver(context: Context, check: PromoteCheck): Promise<ActionResult> {
+  const { logs, warnings } = await previewLogs(context, check).catch(error => ({
+    logs: [],
+    warnings: coded('END_UNKNOWN', `The markers of the handover are unknown: ${messageOf(error)}`),
+  }))
+  const handOverWarnings = distinct([...check.warnings, ...warnings, ...plannedMarkerWarnings(logs)])
   const ids = new Set(logs.flatMap(log => log.overlappingProducerIds.slice(0, overlapsMax)))
   return {
     ...resultOf({ ...check, warnings: handOverWarnings }),

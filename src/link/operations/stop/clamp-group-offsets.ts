@@ -6,7 +6,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { retryUntil } from '../../../core/time-limit.ts'
+import { retryUntil, within } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { GroupOffset } from '../../ports/index.ts'
@@ -19,7 +19,7 @@ import { type GroupKind, groupKinds, kindOf } from '../../tasks/groups/group-kin
 import type { GroupOffsetStatus, GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
-type Context = Pick<
+export type ClampContext = Pick<
   OperationContext,
   'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime'
 >
@@ -39,7 +39,7 @@ interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic' | 't
  * waits only for its own groups. A group that keeps failing does not block the stop.
  */
 export async function clampGroupOffsets(
-  context: Context,
+  context: ClampContext,
   mirrors: readonly StoppedMirror[],
 ): Promise<Promise<string[]>[]> {
   const { desired, clock, logger } = context
@@ -48,11 +48,17 @@ export async function clampGroupOffsets(
   const { linkId, configs, groupStates } = runtime
   const limits = new OffsetLimits(context, mirrors)
   const deadline = { clock, untilMs: clock.monotonicMs() + retryDeadlineMs }
+  const targetOf: Rewrite['targetOf'] = async (own, here) => {
+    const limit = await limits.inLog(own)
+    return here.offset > limit.offset ? limit : undefined
+  }
   /** Resolves to the group and its error, if it fails. */
   const clamp = async (group: string, topics: readonly string[]): Promise<string[]> => {
     try {
       const partitions = await retryUntil(deadline, () =>
-        groupStates.turns.run(group, () => clampEither(context, { linkId, group, limits, states: groupStates })),
+        groupStates.turns.run(group, () =>
+          rewriteOwnOffsets(context, { linkId, group, targetOf, states: groupStates }),
+        ),
       )
       if (partitions > 0) logger.info('group offsets were lowered for a stopped mirror', { group, topics, partitions })
       return []
@@ -84,11 +90,11 @@ export async function clampGroupOffsets(
 
 /** The highest offset that a group may keep in each partition. */
 class OffsetLimits {
-  readonly #context: Context
+  readonly #context: ClampContext
   readonly #mirrors: ReadonlyMap<string, StoppedMirror>
   readonly #logStarts = new Map<string, Promise<number>>()
 
-  constructor(context: Context, mirrors: readonly StoppedMirror[]) {
+  constructor(context: ClampContext, mirrors: readonly StoppedMirror[]) {
     this.#context = context
     this.#mirrors = new Map(mirrors.map(mirror => [mirror.mirrorTopic, mirror]))
   }
@@ -125,48 +131,53 @@ class OffsetLimits {
   }
 }
 
-interface Clamp {
+interface Rewrite {
   readonly group: string
   readonly linkId: Uuid
-  readonly limits: OffsetLimits
+  /** The new offset of a partition in which the group has the link's own. Undefined leaves it. */
+  readonly targetOf: (own: WrittenOffset, here: GroupOffset) => Promise<GroupOffset | undefined>
+  /** The group resumes with the same record, so the stop waits only this long to read it, and its rows keep their state. */
+  readonly optionalMs?: number
   readonly states: GroupSyncStates
 }
 
 /** An offset without a source commit has no known kind. A group has one kind, so the other finds no offsets. */
-async function clampEither(context: Context, clamp: Clamp): Promise<number> {
+export async function rewriteOwnOffsets(context: ClampContext, rewrite: Rewrite): Promise<number> {
   let count = 0
-  const written = context.desired.groupOffsets(clamp.linkId, clamp.group)
+  const written = context.desired.groupOffsets(rewrite.linkId, rewrite.group)
   for (const kind of new Set(written.flatMap(({ source }) => (source ? kindOf(source) : groupKinds))))
-    if (kind.missingHere(context.destination) === undefined) count += await clampGroup(context, { ...clamp, kind })
+    if (kind.missingHere(context.destination) === undefined) count += await rewriteOfKind(context, { ...rewrite, kind })
   return count
 }
 
 /**
- * Resolves to the number of clamped offsets. As in every sync, they are recorded before they are committed, so that the
+ * Resolves to the number of changed offsets. As in every sync, they are recorded before they are committed, so that the
  * link recognizes them as its own after a crash.
  */
-async function clampGroup(
-  { desired, destination, admin, linkChanges }: Context,
-  { linkId, group, limits, states, kind }: Clamp & { readonly kind: GroupKind },
+async function rewriteOfKind(
+  { desired, destination, admin, linkChanges, clock }: ClampContext,
+  { linkId, group, targetOf, optionalMs, states, kind }: Rewrite & { readonly kind: GroupKind },
 ): Promise<number> {
   const written = desired.groupOffsets(linkId, group)
   const ours = new Map(written.map(offset => [placeText(offset), offset]))
-  const found = await kind.here(destination, group)
+  const read = kind.here(destination, group)
+  const found = await (optionalMs === undefined ? read : within(read, clock, optionalMs))
   if (found.kind !== 'offsets') throw new Error(found.message)
   // Its members own the group's offsets, and the coordinator would refuse the commit.
   if (found.hasMembers) return 0
-  const lowered = await mapAll(found.offsets, async (here): Promise<GroupOffset[]> => {
+  const targets = await mapAll(found.offsets, async (here): Promise<GroupOffset[]> => {
     const own = ours.get(placeText(here))
     if (!own || (here.offset !== own.offset && here.offset !== own.previousOffset)) return []
-    const limit = await limits.inLog(own)
-    return here.offset > limit.offset ? [limit] : []
+    const target = await targetOf(own, here)
+    return target ? [target] : []
   })
-  const writes = lowered.flat()
+  const writes = targets.flat()
   if (writes.length === 0) return 0
   // The sync of these partitions has ended. Their rows would otherwise still report the source's commit.
   const report = (write: GroupOffset, outcome: Partial<GroupOffsetStatus>): void => {
     const row = states.of(group, placeText(write))
-    if (row) states.set({ ...row, clamped: true, state: 'CLAMPED', reason: 'the mirror is stopping', ...outcome })
+    const clamped = { clamped: true, state: 'CLAMPED', reason: 'the mirror is stopping' } as const
+    if (row) states.set({ ...row, ...(optionalMs === undefined && clamped), ...outcome })
   }
   for (const write of writes) report(write, { syncedOffset: undefined })
   const next = recordOf(writes, { here: found.offsets, written })

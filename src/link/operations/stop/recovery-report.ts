@@ -137,11 +137,14 @@ const previewed =
 /** The stop has recorded what it committed. */
 function recorded({ desired }: Context, linkId: Uuid): Resumption {
   const indexes = new WeakMap<readonly WrittenOffset[], Map<string, number>>()
-  return ({ group, own }) => {
+  return ({ group, own }, { stopPoints }) => {
     const written = desired.groupOffsets(linkId, group)
     const index = indexes.get(written) ?? new Map(written.map(each => [placeText(each), each.offset]))
     indexes.set(written, index)
-    return index.get(placeText(own))
+    const offset = index.get(placeText(own))
+    // A group that was moved past the handover's markers resumes with the same record.
+    const stopOffset = stopPoints.find(({ partition }) => partition === own.partition)?.stopOffset
+    return offset === undefined ? undefined : Math.min(offset, stopOffset ?? offset)
   }
 }
 

@@ -26,6 +26,7 @@ import { pointText } from '../../tasks/recovery/round-list.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { retryWindowNotice } from '../../views/retry-window-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
+import { passEndMarkers } from './end-markers.ts'
 import { partitionsToKeep } from './retry-window.ts'
 import { splitWritersOf } from './split-transactions.ts'
 import { protectRetention, retentionAtRisk } from './stop-retention.ts'
@@ -161,11 +162,13 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const { recovery } = record.stopping ?? {}
   const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
   const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
+  const ofMarkers = await phase.once(passEndMarkers, context, { ...id, endOffsets })
 
   const warnings = [
     ...coded('RECORDS_LOST', ...firstLosses(lossesOf(context.changes.current(id)))),
     ...prepared.warnings,
     ...coded('GROUPS_NOT_SYNCED', ...ofGroups),
+    ...ofMarkers,
   ]
   const taken = startOffsets.length - partitions.length
   if (taken > 0)
