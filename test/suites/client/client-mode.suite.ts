@@ -18,6 +18,7 @@ import { writeProperties } from '../../support/properties-file.ts'
 import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { consumerGroupsMove } from '../../support/scenarios/moving-groups.ts'
 import { type SourceTopic, sourceTopics } from '../../support/scenarios/source-topics.ts'
 import type { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { openTransaction } from '../../support/scenarios/transactions.ts'
@@ -164,6 +165,11 @@ describe('client mode', { skip: skipWithout('java') }, () => {
   )
 
   test(
+    'groups keep their configs and last transactional commits, and pass the markers of a stop',
+    diagnosed(() => consumerGroupsMove({ ...fixture, mode: 'client', node: nodes[0] })),
+  )
+
+  test(
     'an application with a wildcard grant cannot write to a mirror, and a foreign write fails only that mirror [read-only: client] [foreign-write: client]',
     diagnosed(async () => {
       const topic = 'fenced'
@@ -235,7 +241,8 @@ describe('client mode', { skip: skipWithout('java') }, () => {
     diagnosed(async () => {
       const topic = 'busy'
       const { source, there, here } = fixture
-      const offsets = { 'busy-0': 3, 'busy-5': 1 }
+      const readToEnd = (await rangesOf(there, topic)).find(({ partition }) => partition === 1)?.end ?? -1
+      const offsets = { 'busy-0': 3, 'busy-1': readToEnd, 'busy-5': 1 }
       await assertGroupSynced(offsets)
       await awaitRecoveryPoint(runningNode().rest, LINK, [topic])
       await there.produce(topic, { transaction: { id: 'lost', end: 'open' }, generate: { count: 60, keys: 60 } })
@@ -261,7 +268,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
         topic,
         ranges.map(range => ({ ...range, end: range.end + 1 })),
       )
-      await assertGroupAt(offsets)
+      await assertGroupAt({ ...offsets, 'busy-1': readToEnd + 1 })
     }),
   )
 })

@@ -26,6 +26,7 @@ import { assertEqualBatches, assertEqualReads, waitUntilInSync } from '../../sup
 import { type JoinedFixture, startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
 import { dumpLog } from '../../support/scenarios/logs.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { consumerGroupsMove } from '../../support/scenarios/moving-groups.ts'
 
 const skip = skipWithout('java')
 let fixture: JoinedFixture
@@ -152,6 +153,10 @@ test("a batch above the mirror's segment.bytes reaches every replica, also if th
     strictEqual(await topicConfigAt(cluster.node(1).address, topic, 'segment.bytes'), '4194305')
   }
 })
+
+test('groups keep their configs and last transactional commits, and pass the markers of a stop', { skip }, () =>
+  consumerGroupsMove({ ...fixture, mode: 'joined', node: first }),
+)
 
 test('any node takes requests, each mirrors what it leads, and the other goes on where the coordinator was killed [crash: joined]', {
   skip,

@@ -21,6 +21,7 @@ import { kcatMayAuthenticate } from '../../support/scenarios/destination.ts'
 import { waitUntilInSync } from '../../support/scenarios/equality.ts'
 import { assertHandedOver } from '../../support/scenarios/handed-over.ts'
 import { type MirrorFixture, startMirrorFixture } from '../../support/scenarios/mirror-fixture.ts'
+import { consumerGroupsMove, groupSiteOf } from '../../support/scenarios/moving-groups.ts'
 
 const skip = skipWithout('java', 'kcat', 'python')
 const groupFilters = [
@@ -142,4 +143,10 @@ test('a group that is in use here is left alone and listed; an excluded one is n
   // The mirror's member gets its last record once there is one.
   await sides.source.produce('used', { generate: { count: 5 } })
   ok((await here).length >= 31)
+})
+
+test('groups keep their configs and last transactional commits, and pass the markers of a stop', { skip }, async () => {
+  // Only one link may sync a group.
+  await fixture.link.alter({ 'consumer.offset.sync.enable': 'false' })
+  await consumerGroupsMove(groupSiteOf(fixture))
 })

@@ -11,6 +11,7 @@ import { oneByOne } from './directory-content.ts'
 import { waitUntilInSync } from './equality.ts'
 import { fromEarliest } from './from-earliest.ts'
 import { type MirrorFixture, startMirrorFixture } from './mirror-fixture.ts'
+import { groupSiteOf, shareGroupsMove } from './moving-groups.ts'
 import type { TopicSide } from './topic-side.ts'
 
 const skip = skipWithout('java')
@@ -133,6 +134,10 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
     }, longWait)
     await member('close')
   })
+
+  test('a share group keeps its isolation level and its start offset', { skip }, () =>
+    shareGroupsMove(groupSiteOf(fixture)),
+  )
 
   test(`after a ${stop} a share consumer goes on where its group was at the source`, { skip }, async () => {
     const { sides, link, cluster } = fixture
