@@ -2,10 +2,12 @@
  * Judges a failover as an application would. Any record that the source had before a commit may be the output of the
  * committed input. A group may therefore skip an input only if the mirrors have all records from before such a commit.
  */
+
 import { textsOf } from '../../../src/core/warnings.ts'
 import type { AlterMirrorRow } from '../../../src/link/api/engine-api.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
+import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { openTransactionsOf } from './consumer-view.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf, progressTopic } from './link-names.ts'
@@ -68,7 +70,15 @@ function judgeGroup(
     const maySkipTo = (offset: number) =>
       offset <= log.logStartOffset ||
       commits.some(commit => commit.offset >= offset && records.every(each => hasOutput(fixture, each, commit)))
-    witness.demand(maySkipTo(here), () => `group ${group} resumes at ${here} in ${place}, ahead of its output`)
+    // A stop moves a group past its markers, which skips no input.
+    const stopOffset = record.stopPoints.find(point => point.partition === partition)?.stopOffset ?? here
+    const passesRecords = log.batches.some(
+      ({ header }) => !isControl(header) && header.lastOffset >= stopOffset && header.baseOffset < here,
+    )
+    witness.demand(
+      maySkipTo(passesRecords ? here : Math.min(here, stopOffset)),
+      () => `group ${group} resumes at ${here} in ${place}, ahead of its output`,
+    )
     fixture.count('recoveredGroups')
     // The control: the latest commit would have skipped inputs without output.
     if (!maySkipTo(Math.min(commits.at(-1)?.offset ?? 0, log.logEndOffset))) fixture.count('savedOutputs')

@@ -232,15 +232,24 @@ export class Mirror {
     if (response?.errorCode !== ErrorCode.NONE) return undefined
     const entries = response.topics.flatMap(({ partitions }) => partitions)
     for (const { partitionIndex, committedOffset, metadata } of entries.filter(each => each.committedOffset >= 0n)) {
-      const { source } = this.partitions[partitionIndex] as MirrorPartition
+      const partition = this.partitions[partitionIndex] as MirrorPartition
+      const { source } = partition
       // The metadata names the source's offset. An offset that is clamped to the mirror's log has none.
-      const offset = Number(committedOffset)
-      const isCopy = metadata
-        ? metadata === `@${offset}` && source.groupOffset.since(0).includes(offset)
-        : offset <= Math.max(source.groupOffset.now, source.start)
-      assert(isCopy, `the group has offset ${committedOffset} (${metadata}) in ${source}, which the source never had`)
+      const isCopy = (offset: number): boolean =>
+        metadata
+          ? metadata === `@${offset}` && source.groupOffset.since(0).includes(offset)
+          : offset <= Math.max(source.groupOffset.now, source.start)
+      // A stop moves the group past the marker that seals the log.
+      const before = Number(committedOffset) - 1
+      const isValid = isCopy(before + 1) || (isCopy(before) && (await this.#isMarker(partition, before)))
+      assert(isValid, `the group has offset ${committedOffset} (${metadata}) in ${source}, which the source never had`)
     }
     return new Map(entries.map(({ partitionIndex, committedOffset }) => [partitionIndex, Number(committedOffset)]))
+  }
+
+  async #isMarker(partition: MirrorPartition, offset: number): Promise<boolean> {
+    const read = await this.log(partition).read({ offset, maxOffset: offset + 1, maxBytes: 1, minOneBatch: true })
+    return read.kind === 'batches' && batchesIn(read.records).some(isControl)
   }
 
   /** Without a record, the offset has a marker. */
