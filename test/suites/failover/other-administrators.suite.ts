@@ -26,6 +26,7 @@ const WAIT = { timeoutMs: 60_000, intervalMs: 200 }
 const BROKER = 1
 const TOPIC_RESOURCE = 2
 const SYNCING = {
+  'metadata.max.age.ms': '1000',
   'topic.config.sync.ms': '1000',
   'consumer.offset.sync.enable': 'true',
   'consumer.offset.sync.ms': '1000',
@@ -89,6 +90,13 @@ class Site {
     return (out + err).replace(/\s+/g, ' ')
   }
 
+  /** Applies the remedy that the health names for a partition that a Kafka broker leads. */
+  async moveToNode(topic: string): Promise<void> {
+    const reasonsOf = async () => JSON.stringify((await this.link.describe(topic)).health_reasons)
+    await eventually(async () => match(await reasonsOf(), /LED_BY_KAFKA.*lockstep mirror move/), WAIT)
+    await this.cli(`mirror move ${topic} --to 1001`, 0)
+  }
+
   async failedFindings(topic: string): Promise<string> {
     const report = JSON.parse((await this.cli(`cutover ${topic} --dry-run -o json`, 3)).replace(/[^}]*$/, ''))
     return JSON.stringify(report.checks.filter(({ status }: { status: string }) => status === 'FAILED'))
@@ -103,7 +111,8 @@ before(async () => {
   if (skip) return
   const driver = await opened.add(JavaDriver.start({ version: '4.3.1' }))
   const startJoined = async () => {
-    const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
+    // The controller places a new partition on as many brokers as the mirror has replicas, which include the node.
+    const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1', brokers: { combined: 1, more: 1 } }))
     return { node: await opened.add(startJoinedNode(cluster)), side: kafkaSide(driver, cluster) }
   }
   const starts = [startClientMode(opened, driver), startJoined(), opened.add(LockstepNode.start({}))] as const
@@ -157,7 +166,7 @@ async function reportsPartitions(site: Site, topic: string): Promise<void> {
   await site.hasHealth(topic, ['PARTITIONS_ADDED'])
   await site.there.createPartitions(topic, 2)
   await site.there.produce(topic, { partition: 1, generate: { count: 5 } })
-  await site.link.alter({ 'metadata.max.age.ms': '1000' })
+  if (site.here.bootstrap === siteOf('joined').here.bootstrap) await site.moveToNode(topic)
   await eventually(async () => equal((await site.here.describe(topic)).partitions[1]?.highWatermark, 5), WAIT)
   await site.hasHealth(topic, [])
 }
@@ -242,7 +251,7 @@ describe('requests of another administrator', { skip, concurrency: true }, () =>
   test('client: a reassignment and elections are harmless, and a foreign abort marker fails the mirror', async () => {
     const site = siteOf('client')
     await survivesReplicaRequests(site, 'moved-client')
-    match(await site.hasHealth('moved-client', ['MIRROR_FAILED']), /has written offsets 100 to 100.*delete all records/)
+    match(await site.hasHealth('moved-client', ['MIRROR_FAILED']), /Kafka cannot undo an append.*delete all records/)
     await site.here.deleteRecords('moved-client', { 0: -1 })
     await site.there.produce('moved-client', { generate: { count: 5 } })
     await site.link.must('resume', ['moved-client'])
@@ -252,12 +261,7 @@ describe('requests of another administrator', { skip, concurrency: true }, () =>
   test('joined: a reassignment and elections are reported, and an abort marker is removed', async () => {
     const site = siteOf('joined')
     await survivesReplicaRequests(site, 'moved-joined')
-    match(await site.hasHealth('moved-joined', ['LED_BY_KAFKA']), /lockstep mirror move/)
-    const { code, err } = await lockstepAt(
-      site.node.rest.origin,
-      'mirror move moved-joined --link west --to 1001'.split(' '),
-    )
-    equal(code, 0, err)
+    await site.moveToNode('moved-joined')
     await site.hasMirrored('moved-joined', 105)
     await site.cli('verify moved-joined', 0)
   })
