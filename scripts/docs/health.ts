@@ -51,10 +51,10 @@ export const healthPage = (): Page => ({
       'See the [health levels](../monitoring.md#health).',
     table(
       ['code', 'health', 'blocks a promote', 'cause', 'remedy'],
-      Object.entries(healthReasons).map(([name, { level, readiness, cause, remedy }]) => [
+      Object.entries(healthReasons).map(([name, { level, blocksPromote, cause, remedy }]) => [
         code(name),
         level,
-        readiness === 'blocks' ? 'yes' : '',
+        blocksPromote ? 'yes' : '',
         cause,
         remedy,
       ]),

@@ -13,8 +13,9 @@ export interface HealthRow {
   readonly remedy: string
   /** The mirrors that show the reason: all, all but the stopped ones, or only those that are being fetched. */
   readonly appliesTo: 'any' | 'unstopped' | 'following'
-  /** `blocks`: a promote cannot complete. `own-check`: another check of the readiness report covers the reason. */
-  readonly readiness: 'blocks' | 'warns' | 'own-check'
+  readonly blocksPromote?: true
+  /** The readiness report reads the cause afresh, and ignores the health's reason. */
+  readonly hasOwnCheck?: true
   /** The mirror still follows its source, so its released field `reason` omits this one. */
   readonly isAdvisory?: true
 }
@@ -27,7 +28,6 @@ const rows = {
     cause: 'A partition has [failed](troubleshooting.md#failed-mirrors).',
     remedy: 'Remove the cause that the message names, and resume the mirror.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   LINK_FAILED: {
     level: 'UNHEALTHY',
@@ -35,7 +35,6 @@ const rows = {
     cause: 'The link has [failed](../links-and-mirrors.md#link-states-and-errors).',
     remedy: "Correct the link's properties, or its permissions at the source.",
     appliesTo: 'following',
-    readiness: 'warns',
   },
   WITHOUT_LEADER: {
     level: 'UNHEALTHY',
@@ -43,7 +42,6 @@ const rows = {
     cause: 'A partition has no live in-sync replica.',
     remedy: 'Start the replica that was last in sync.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   LED_BY_KAFKA: {
     level: 'UNHEALTHY',
@@ -51,7 +49,6 @@ const rows = {
     cause: 'A Kafka broker leads a partition, so nothing is mirrored.',
     remedy: 'Start a node, or move the topic to a running node.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   SOURCE_UNAVAILABLE: {
     level: 'UNHEALTHY',
@@ -59,7 +56,6 @@ const rows = {
     cause: 'The source, or the source leader of a partition, does not respond.',
     remedy: 'Check the source and the network path to it. If the source is lost, fail over.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   NO_BROKER_IN_SYNC: {
     level: 'UNHEALTHY',
@@ -67,7 +63,7 @@ const rows = {
     cause: 'No Kafka broker is in the ISR.',
     remedy: 'Restart the brokers, or let them reach the node.',
     appliesTo: 'unstopped',
-    readiness: 'blocks',
+    blocksPromote: true,
   },
   NOT_REPLICATED: {
     level: 'UNHEALTHY',
@@ -75,7 +71,7 @@ const rows = {
     cause: 'No Kafka broker has fetched new records for 10 seconds.',
     remedy: 'Check that the brokers can reach and authenticate to the node.',
     appliesTo: 'following',
-    readiness: 'blocks',
+    blocksPromote: true,
   },
   UNDER_MIN_ISR: {
     level: 'UNHEALTHY',
@@ -83,7 +79,6 @@ const rows = {
     cause: 'Consumers cannot read new records.',
     remedy: 'Restart the missing replicas.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   PARTITION_BLOCKED: {
     level: 'UNHEALTHY',
@@ -91,7 +86,6 @@ const rows = {
     cause: 'A fetch or append fails and is retried. In client mode, a source transaction has been open for 30 seconds.',
     remedy: 'Remove the cause that the message names. The partition then continues by itself.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   RECORDS_MISSING: {
     level: 'UNHEALTHY',
@@ -99,7 +93,8 @@ const rows = {
     cause: 'Records were deleted at the destination, and the source still has them.',
     remedy: 'Delete the mirror and create it again, or delete the records at the source too.',
     appliesTo: 'unstopped',
-    readiness: 'blocks',
+    blocksPromote: true,
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   PARTITIONS_ADDED: {
@@ -108,7 +103,8 @@ const rows = {
     cause: 'An administrator has added partitions to the mirror.',
     remedy: 'Delete the mirror and create it again, or grow the source topic to the same number.',
     appliesTo: 'unstopped',
-    readiness: 'blocks',
+    blocksPromote: true,
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   PARTITIONS_MISSING: {
@@ -117,7 +113,6 @@ const rows = {
     cause: 'The source topic has more partitions than the mirror.',
     remedy: 'Wait for the link to add them, or remove the cause that the message names.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   MIRROR_LOOP: {
     level: 'UNHEALTHY',
@@ -125,7 +120,6 @@ const rows = {
     cause: 'The topic is a mirror of itself through other clusters.',
     remedy: 'Promote or delete one mirror of the loop.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   STRANDED_RECORDS: {
     level: 'UNHEALTHY',
@@ -133,7 +127,6 @@ const rows = {
     cause: 'The old source of a stopped mirror has [more records](../migration.md#stranded-records).',
     remedy: 'Move the remaining producers to this cluster, then copy the records.',
     appliesTo: 'any',
-    readiness: 'warns',
   },
   SOURCE_WRITE_BLOCKED: {
     level: 'UNHEALTHY',
@@ -141,7 +134,6 @@ const rows = {
     cause: "The source of a running mirror keeps an earlier cutover's block.",
     remedy: 'Lift the block with `lockstep cutover --unblock`.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   FORWARDING_REFUSED: {
     level: 'UNHEALTHY',
@@ -151,7 +143,6 @@ const rows = {
       'It ends when the source accepts a batch, or five minutes after the last refusal.',
     remedy: "Grant the link's principal WRITE on the source topic.",
     appliesTo: 'following',
-    readiness: 'warns',
   },
   STALE_METADATA: {
     level: 'UNKNOWN',
@@ -161,7 +152,6 @@ const rows = {
       'In client mode, it cannot poll the destination.',
     remedy: "Query another node, and check this node's connection to the cluster.",
     appliesTo: 'any',
-    readiness: 'warns',
   },
   NODE_UNREACHABLE: {
     level: 'UNKNOWN',
@@ -169,7 +159,6 @@ const rows = {
     cause: 'A leading node does not respond.',
     remedy: 'Restart the node, or wait until another node has taken over.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   NO_COORDINATOR: {
     level: 'UNKNOWN',
@@ -177,7 +166,6 @@ const rows = {
     cause: 'No link coordinator collects the reports.',
     remedy: 'Check the nodes with `lockstep node list`.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
     isAdvisory: true,
   },
   LAG_UNKNOWN: {
@@ -186,7 +174,7 @@ const rows = {
     cause: 'A leader has not fetched or reported yet.',
     remedy: 'Wait a few seconds.',
     appliesTo: 'following',
-    readiness: 'own-check',
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   LINK_STATE_BLOCKED: {
@@ -195,7 +183,7 @@ const rows = {
     cause: 'The state topic cannot be written, which blocks mirror actions.',
     remedy: 'Restart the brokers that replicate the state topic.',
     appliesTo: 'unstopped',
-    readiness: 'blocks',
+    blocksPromote: true,
     isAdvisory: true,
   },
   CUTOVER_IN_PROGRESS: {
@@ -204,7 +192,6 @@ const rows = {
     cause: 'The link has an unfinished cutover.',
     remedy: 'Wait for the cutover, or abort it.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   IN_TRANSITION: {
     level: 'DEGRADED',
@@ -212,7 +199,6 @@ const rows = {
     cause: 'A promote, failover, restore or reverse is pending.',
     remedy: 'Wait, or remove the blocker that the message names.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   AUDITING: {
     level: 'DEGRADED',
@@ -220,7 +206,6 @@ const rows = {
     cause: 'A partition checks for [lost markers and tombstones](../verification.md#lost-markers-and-tombstones).',
     remedy: 'Wait for the check to end.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   LINK_ERROR: {
     level: 'DEGRADED',
@@ -228,7 +213,6 @@ const rows = {
     cause: 'The probe of the source fails.',
     remedy: 'Remove the cause that the message names.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   BROKERS_BEHIND: {
     level: 'DEGRADED',
@@ -236,7 +220,6 @@ const rows = {
     cause: 'Replication to the Kafka brokers takes 10 seconds.',
     remedy: 'Check the load of the brokers, replication throttles and the network path to the node.',
     appliesTo: 'following',
-    readiness: 'warns',
   },
   BROKER_OUT_OF_SYNC: {
     level: 'DEGRADED',
@@ -244,7 +227,6 @@ const rows = {
     cause: 'A Kafka replica has left the ISR.',
     remedy: 'Restart the broker, or let it reach the node.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
     isAdvisory: true,
   },
   RECORDS_DELETED_EARLY: {
@@ -253,7 +235,7 @@ const rows = {
     cause: "The mirror lacks records that the source has, and that are within the mirror's own `retention.ms`.",
     remedy: 'If applications need them, delete the mirror and create it again. The reason ends when they expire.',
     appliesTo: 'unstopped',
-    readiness: 'own-check',
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   TOMBSTONES_AT_RISK: {
@@ -262,7 +244,6 @@ const rows = {
     cause: 'The source may remove tombstones that the mirror lacks, or a check of its keys is pending.',
     remedy: "Let the mirror catch up, or raise the source's `delete.retention.ms`.",
     appliesTo: 'unstopped',
-    readiness: 'warns',
     isAdvisory: true,
   },
   VISIBLE_FILLERS: {
@@ -271,7 +252,6 @@ const rows = {
     cause: 'In client mode, consumers can read [fillers](../client-mode.md#start-offsets).',
     remedy: 'Start consumers after the fillers are gone.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   TIME_SEARCH_FAILS: {
     level: 'DEGRADED',
@@ -279,7 +259,6 @@ const rows = {
     cause: 'In client mode, a [search by time](../client-mode.md#searches-by-time) finds no offset.',
     remedy: 'Replace the replicas or create the mirror again, as the message says.',
     appliesTo: 'any',
-    readiness: 'warns',
   },
   RETENTION_REFUSED: {
     level: 'DEGRADED',
@@ -287,7 +266,6 @@ const rows = {
     cause: "The second check stops the mirror's own retention, so the mirror keeps growing.",
     remedy: "Replace the partition's replicas on the Kafka brokers.",
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
   CONFIG_REFUSED: {
     level: 'DEGRADED',
@@ -295,7 +273,7 @@ const rows = {
     cause: 'The destination would [refuse a config](../disaster-recovery.md#refused-configs) at a stop.',
     remedy: "Change the source topic's config, or the destination's policy.",
     appliesTo: 'unstopped',
-    readiness: 'own-check',
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   FENCE_NOT_REMOVABLE: {
@@ -304,7 +282,6 @@ const rows = {
     cause: "In client mode, the nodes may no longer delete the fence's ACLs, so no stop can finish.",
     remedy: "Grant the nodes' principal ALTER on the cluster.",
     appliesTo: 'unstopped',
-    readiness: 'warns',
     isAdvisory: true,
   },
   FORWARDING_AT_RISK: {
@@ -313,7 +290,16 @@ const rows = {
     cause: 'A joined link forwards, but has no standby in sync, or a node lacks a listener.',
     remedy: 'Start a second node, and give each node every listener that producers use.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
+  },
+  COMPARISON_FAILING: {
+    level: 'DEGRADED',
+    words: 'that cannot be compared',
+    cause:
+      'The [comparison of the records](../comparison.md#records) has failed three times, and no other reason explains that.',
+    remedy: 'Remove the cause that the message names.',
+    appliesTo: 'following',
+    hasOwnCheck: true,
+    isAdvisory: true,
   },
   TASK_FAILING: {
     level: 'DEGRADED',
@@ -321,7 +307,7 @@ const rows = {
     cause: 'A sync task fails.',
     remedy: 'Remove the cause that the message names.',
     appliesTo: 'following',
-    readiness: 'own-check',
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   LAGGING: {
@@ -330,7 +316,7 @@ const rows = {
     cause: 'A partition is 30 seconds behind, or has had no fetch response for that long.',
     remedy: 'Check bandwidth, throttles and source quotas.',
     appliesTo: 'following',
-    readiness: 'own-check',
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   NOT_CAUGHT_UP: {
@@ -339,7 +325,7 @@ const rows = {
     cause: 'A partition has not caught up since its node started.',
     remedy: 'Wait. If the lag does not shrink, check bandwidth, throttles and source quotas.',
     appliesTo: 'following',
-    readiness: 'own-check',
+    hasOwnCheck: true,
     isAdvisory: true,
   },
   RECOVERY_POINT_TOO_OLD: {
@@ -348,7 +334,6 @@ const rows = {
     cause: 'The recovery point is older than `recovery.point.objective.ms`, or the link has none.',
     remedy: 'Let the mirrors that hold the recovery point back catch up.',
     appliesTo: 'unstopped',
-    readiness: 'warns',
   },
 } as const satisfies Record<string, HealthRow>
 

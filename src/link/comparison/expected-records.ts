@@ -28,10 +28,14 @@ export interface RetentionParts {
  */
 export function ownRetentionOf(
   { destination, topicConfigs, configs, clock }: RetentionParts,
-  { topicId, state, history }: MirrorRecord,
+  { topicId, state, history, convertedMs }: MirrorRecord,
 ): OwnRetention | undefined {
-  const wasOrdinary = state !== 'STOPPED' && history.some(entry => isOrdinaryLog(entry.state))
+  // Releases before 0.4.0 show that only in the history.
+  const wasOrdinary =
+    state !== 'STOPPED' && (convertedMs !== undefined || history.some(entry => isOrdinaryLog(entry.state)))
   if (logStartFollowsSource(configs) && !wasOrdinary) return undefined
+  const policy = topicConfigs.of(topicId, 'cleanup.policy')?.value
+  if (state !== 'STOPPED' && policy?.includes('delete') === false) return undefined
   const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)
   const oldestKeptMs = retentionMs < 0 ? 0 : Math.max(0, Math.floor(clock.nowMs() - retentionMs))
   // Nodes that write through the client port apply only `retention.ms`. After a stop, the brokers apply both.

@@ -96,7 +96,7 @@ export class LinkRuntime {
     )
     this.#holds = new RecoveryHolds(parts.desired, link.linkId, () => this.#configs)
     this.activity = new SourceActivity(parts.clock)
-    this.comparison = new RecordComparison(this.#parts, link.linkId)
+    this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
     this.tunnel = new LinkTunnel(this.#parts, {

@@ -135,6 +135,32 @@ test("a mirror's own retention explains only the records that have expired", asy
   log.logStartOffset = 2
   deepEqual(await codes(), ['RECORDS_DELETED_EARLY'])
   equal((await act('promote', true))?.errorMessage, null)
+  commitAtSource(fixture, 'billing', { 'orders/0': 1 })
+  match((await act('promote', false))?.errorMessage ?? '', /group billing: The group would skip offsets 1 to 1/)
+})
+
+test('no retention explains the old keys that a compacted mirror lacks', async t => {
+  const { fixture, topic, log, codes, verify } = await mirroring(t, OWN_RETENTION)
+  fixture.cluster.alterConfigs(topic.topicId, new Map([['cleanup.policy', 'compact']]))
+  fixture.source.topics.get('orders')?.configs.set('cleanup.policy', { value: 'compact', overridden: true })
+  log.logStartOffset = 10
+  deepEqual([await codes(), (await verify()).outcome], [['RECORDS_MISSING'], 'DIFFERENT'])
+})
+
+test('a comparison that keeps failing lowers the health of a mirror that has no other reason', async t => {
+  const { log, codes } = await mirroring(t)
+  log.isUnreachable = true
+  deepEqual([await codes(), await codes(), await codes()], [[], [], ['COMPARISON_FAILING']])
+  log.isUnreachable = false
+  deepEqual(await codes(), [])
+})
+
+test('the readiness report does not repeat a difference that has ended since the last round', async t => {
+  const { fixture, source, log, codes } = await mirroring(t)
+  log.logStartOffset = 10
+  deepEqual(await codes(), ['RECORDS_MISSING'])
+  source.logStartOffset = 10
+  equal((await fixture.engine.cutovers.check('west', { selection })).ready, true)
 })
 
 test('added partitions are reported until the source has them too', async t => {

@@ -46,7 +46,11 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
     mirrorHealth({ ...facts, conditions: [...conditions, ...taskConditions(record, live, errors)] })
   // While the link has an error, those of its tasks only repeat it. But a mirror can fetch again before that error ends.
   const brief = link?.failure === undefined ? undefined : healthWith([])
-  return brief && brief.level !== 'HEALTHY' ? brief : healthWith(runtime ? taskErrorsOf(context, record, runtime) : [])
+  if (brief && brief.level !== 'HEALTHY') return brief
+  const health = healthWith(runtime ? taskErrorsOf(context, record, runtime) : [])
+  // Any other reason is a likelier cause of a comparison that fails.
+  const uncompared = (health.level === 'HEALTHY' && runtime?.comparison.failureOf(record)) || []
+  return uncompared.length > 0 ? mirrorHealth({ ...facts, conditions: uncompared }) : health
 }
 
 function topicConditions(context: HealthParts, record: MirrorRecord, live: Live): Condition[] {

@@ -16,9 +16,9 @@ import { compareGroups } from '../../comparison/compare-groups.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
 import { accessFindings } from './read-access.ts'
 import { readGroupConfigs } from './read-group-configs.ts'
-import { type ReadingGroups, readGroups } from './source-groups.ts'
 
 export type ComparisonContext = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 
@@ -49,7 +49,7 @@ export async function recordFindings(
       return []
     })
     return conditions.map(({ code, message }): Finding => {
-      const status = healthReasons[code].readiness === 'blocks' ? 'FAILED' : 'WARNING'
+      const status = healthReasons[code].blocksPromote ? 'FAILED' : 'WARNING'
       return { ...finding(status, mirror.mirrorTopic, `The mirror differs: ${message}.`), code: 'RECORDS_DIFFER' }
     })
   })
@@ -92,7 +92,7 @@ async function readAndCompareGroups(context: ComparisonContext, compared: Compar
   return [...(await groupFindings(context, compared, read)), ...unknown]
 }
 
-/** The findings that need attention, the worst first. It omits mirrors that have stopped, and never rejects. */
+/** What differs or is unknown, the worst first. It omits mirrors that have stopped, and never rejects. */
 export async function compareClusters(
   context: ComparisonContext,
   {
@@ -121,7 +121,7 @@ export async function compareClusters(
   }).catch(error => [[notCompared('source', 'The clusters', error)]])
   return found
     .flat()
-    .filter(({ status }) => status === 'FAILED' || status === 'WARNING')
+    .filter(({ status, code }) => status !== 'INFO' || code === 'ACCESS_UNKNOWN' || code === 'QUOTAS_NOT_COPIED')
     .sort(worstFirst)
 }
 

@@ -7,7 +7,7 @@ import { sleep } from '../../../core/clock.ts'
 import { finding } from '../../../core/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { COMMIT_INTERVAL_MS, hasMoved, type Positions, positionsOf } from '../../tasks/groups/group-activity.ts'
-import { type ReadingGroup, readGroups } from '../comparison/source-groups.ts'
+import { type ReadingGroup, readGroups } from '../../tasks/groups/source-groups.ts'
 import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
 
 export interface DrainLimits {

@@ -16,10 +16,10 @@ import { tasksWhere } from '../../api/task-rows.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
+import { readGroups } from '../../tasks/groups/source-groups.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
 import { type ComparisonContext, groupFindings, recordFindings } from '../comparison/compare-clusters.ts'
 import type { AccessFindings, AccessOptions } from '../comparison/read-access.ts'
-import { readGroups } from '../comparison/source-groups.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAlterPermission, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
@@ -168,10 +168,10 @@ async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[
     const problem = view.status === 'ACTIVE' ? problems.get(topic) : `The mirror is ${view.status}, and must be ACTIVE.`
     if (problem) return finding('FAILED', topic, problem)
     return view.health.reasons
-      .filter(({ code }) => healthReasons[code].readiness !== 'own-check')
+      .filter(({ code }) => !healthReasons[code].hasOwnCheck)
       .map(({ code, level, message }) =>
         finding(
-          healthReasons[code].readiness === 'blocks' ? 'FAILED' : 'WARNING',
+          healthReasons[code].blocksPromote ? 'FAILED' : 'WARNING',
           topic,
           `The mirror's health is ${level}: ${message}.`,
         ),

@@ -1,28 +1,39 @@
 /** Keeps the result of the last comparison of each mirror's records, for its health. It needs no stored state. */
+
 import { mapAll } from '../../../core/bounded-work.ts'
-import { type Condition, healthReasons } from '../../../core/health-reasons.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { type Condition, condition, healthReasons } from '../../../core/health-reasons.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskError } from '../../api/statuses.ts'
-import { type ComparedRecords, compareRecords, type RecordParts } from '../../comparison/compare-records.ts'
+import { compareGroups } from '../../comparison/compare-groups.ts'
+import { type ComparedRecords, compareRecords } from '../../comparison/compare-records.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import type { GroupActivity } from '../groups/group-activity.ts'
+import { type GroupsQuery, readingGroups } from '../groups/source-groups.ts'
 import { taskErrorOf, topicError } from '../sync-task.ts'
 
 const PERIOD_MS_MIN = 10_000
 /** Limits the average load on the destination to 100 partitions per second. */
 const PERIOD_MS_PER_PARTITION = 10
+/** A change of leader fails a round or two. */
+const FAILURES_MAX = 3
+const GROUPS_MS = 20_000
 
 type Parts = Pick<EngineParts, 'desired' | 'destination' | 'topicConfigs' | 'clock'>
-export type ComparedSource = Pick<RecordParts, 'source' | 'configs'>
+type ComparedSource = Pick<GroupsQuery, 'source' | 'configs'>
 
 export class RecordComparison {
   readonly #parts: Parts
   readonly #linkId: Uuid
   /** By topic id. A change of the link's properties can end a retention that has explained a log start offset. */
   readonly #found = new Map<Uuid, ComparedRecords & { readonly overrides: unknown }>()
+  readonly #failures = new Map<Uuid, { readonly count: number; readonly message: string }>()
+  readonly #activity: GroupActivity
 
-  constructor(parts: Parts, linkId: Uuid) {
+  constructor(parts: Parts, linkId: Uuid, activity: GroupActivity) {
+    this.#activity = activity
     this.#parts = parts
     this.#linkId = linkId
   }
@@ -41,23 +52,51 @@ export class RecordComparison {
     const { source, configs } = link
     const known = this.#found.get(mirror.topicId)
     const explained = known?.overrides === configs.overrides ? known.explainedStarts : []
-    const compared = await compareRecords({ ...this.#parts, source, configs, signal }, mirror, explained)
+    const compared = await compareRecords({ ...this.#parts, source, configs, signal }, mirror, explained).catch(
+      error => {
+        const count = (this.#failures.get(mirror.topicId)?.count ?? 0) + 1
+        this.#failures.set(mirror.topicId, { count, message: messageOf(error) })
+        throw error
+      },
+    )
+    this.#failures.delete(mirror.topicId)
     this.#found.set(mirror.topicId, { ...compared, overrides: configs.overrides })
     return compared.conditions
+  }
+
+  /** Present if the comparison of the mirror keeps failing, so that its last result is old. */
+  failureOf({ topicId }: MirrorRecord): Condition[] {
+    const { count = 0, message } = this.#failures.get(topicId) ?? {}
+    return condition(
+      'COMPARISON_FAILING',
+      count >= FAILURES_MAX && `whether the mirror lacks records is unknown: ${message}`,
+    )
   }
 
   /** The message of a difference with which a promote or reverse must not complete. Rejects like `compare`. */
   async blocker(link: ComparedSource, mirror: MirrorRecord, signal?: AbortSignal): Promise<string | undefined> {
     if (!isComparable(mirror)) return undefined
     const conditions = await this.compare(link, mirror, signal)
-    return conditions.find(({ code }) => healthReasons[code].readiness === 'blocks')?.message
+    const blocking = conditions.find(({ code }) => healthReasons[code].blocksPromote)
+    if (blocking || conditions.length === 0) return blocking?.message
+    // The retention may explain the other missing records, but they matter if a group has yet to read them.
+    const query = { ...link, groupActivity: this.#activity, mirrors: [mirror], clock: this.#parts.clock }
+    const groups = await readingGroups({ ...query, signal: signal ?? AbortSignal.timeout(GROUPS_MS) })
+    const parts = { source: link.source, destination: this.#parts.destination, signal }
+    const [skip] = await compareGroups(
+      parts,
+      [mirror],
+      groups.filter(({ isSynced }) => isSynced),
+    )
+    return skip && `group ${skip.subject}: ${skip.message.slice(0, -1)}`
   }
 
-  /** The periodic round. The health has its own reasons for a cluster that cannot be read. */
+  /** The periodic round. */
   async round(link: ComparedSource, signal: AbortSignal): Promise<readonly TaskError[]> {
     const mirrors = this.#mirrors()
     const ids = new Set(mirrors.map(({ topicId }) => topicId))
-    for (const topicId of this.#found.keys()) if (!ids.has(topicId)) this.#found.delete(topicId)
+    for (const known of [this.#found, this.#failures])
+      for (const topicId of known.keys()) if (!ids.has(topicId)) known.delete(topicId)
     return await errorsOf(mirrors, mirror => this.compare(link, mirror, signal).then(() => undefined))
   }
 

@@ -4,9 +4,9 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import type { GroupOffset, SourceCluster, SourceGroupListing } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import type { GroupActivity } from '../../tasks/groups/group-activity.ts'
-import { groupKinds } from '../../tasks/groups/group-kinds.ts'
-import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
+import type { GroupActivity } from './group-activity.ts'
+import { groupKinds } from './group-kinds.ts'
+import { listSourceGroups } from './list-source-groups.ts'
 
 export interface GroupsQuery {
   readonly source: SourceCluster
