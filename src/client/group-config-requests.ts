@@ -13,7 +13,7 @@ import { type ConfigAlteration, configOperations } from './topic-requests.ts'
 
 const GROUP_RESOURCE = 32
 const DYNAMIC_GROUP_CONFIG = 8
-/** A response lists about 25 configs for each group. */
+/** A response lists about 25 configs for each group. Further requests are pipelined. */
 const GROUPS_PER_REQUEST = 500
 
 /** Kafka 4.0 added both this version and group configs. An older broker logs an error for each request about them. */
@@ -26,19 +26,22 @@ export async function describeGroupConfigs(
   signal?: AbortSignal,
 ): Promise<GroupConfigResults> {
   if (!hasGroupConfigs(connection)) return new Map(groupIds.map(groupId => [groupId, { kind: 'unsupported' }]))
-  const found = new Map<string, GroupConfigResult>()
-  for (let from = 0; from < groupIds.length; from += GROUPS_PER_REQUEST) {
-    const names = groupIds.slice(from, from + GROUPS_PER_REQUEST)
-    const resources = names.map(resourceName => ({
-      resourceType: GROUP_RESOURCE,
-      resourceName,
-      configurationKeys: null,
-    }))
-    const { response } = await connection.send(DescribeConfigsApi, { resources }, { signal })
-    const results = new Map(response.results.map(result => [result.resourceName, result]))
-    for (const name of names) found.set(name, resultOf(results.get(name)))
-  }
-  return found
+  const requests = Array.from({ length: Math.ceil(groupIds.length / GROUPS_PER_REQUEST) }, (_, index) => {
+    const names = groupIds.slice(index * GROUPS_PER_REQUEST, (index + 1) * GROUPS_PER_REQUEST)
+    return describeSome(connection, names, signal)
+  })
+  return new Map((await Promise.all(requests)).flat())
+}
+
+async function describeSome(
+  connection: Connection,
+  names: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<[string, GroupConfigResult][]> {
+  const resources = names.map(resourceName => ({ resourceType: GROUP_RESOURCE, resourceName, configurationKeys: null }))
+  const { response } = await connection.send(DescribeConfigsApi, { resources }, { signal })
+  const results = new Map(response.results.map(result => [result.resourceName, result]))
+  return names.map(name => [name, resultOf(results.get(name))])
 }
 
 function resultOf(result: DescribeConfigsResponse['results'][number] | undefined): GroupConfigResult {
