@@ -185,7 +185,10 @@ test('a promote waits for all partitions and leaves all to the Java brokers, wit
   })
   await links[1].must('promote', ['orders'])
   await links[1].waitForStatus('orders', 'STOPPED')
-  deepStrictEqual(await committedHere(), offsets)
+  // The group has read all of partition 0, so it passes the reset markers.
+  const { partitions } = await eventually(() => fixture.here.describe('orders'))
+  const end = partitions.find(({ partition }) => partition === 0)?.highWatermark
+  deepStrictEqual(await committedHere(), { ...offsets, 'orders-0': end })
   await assertHandedOver('orders', 2 * COUNT)
 })
 

@@ -3,7 +3,7 @@
  * several segments. Nothing fails meanwhile, so the mirror must equal its source in all that an application can ask.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { isRewound, type Observation, type PartitionView, type Rules } from './compare.ts'
+import { isPastMarkers, isRewound, type Observation, type PartitionView, type Rules } from './compare.ts'
 import { agedWrite, type History, type Step } from './history.ts'
 import { type Copying, isStartHeldBack, withOffsetRules } from './offset-rules.ts'
 import { Wave, type WaveOptions } from './wave.ts'
@@ -107,7 +107,7 @@ function* differences(seen: Observation, copying: Copying): Generator<string> {
   if (end !== source.uncommitted.end) yield `the mirror ends at ${end}, the source at ${source.uncommitted.end}`
   if (!mirrorExpires(seen) && !isStartHeldBack(seen, copying) && start !== source.uncommitted.start)
     yield `the mirror starts at ${start}, the source at ${source.uncommitted.start}`
-  if (!source.group || !(isDeepStrictEqual(mirror.group, source.group) || isRewound(seen)))
+  if (!source.group || !(isDeepStrictEqual(mirror.group, source.group) || isRewound(seen) || isPastMarkers(seen)))
     yield 'the group has another offset'
   if (sourceExpires(seen) && keepsExpired(source)) yield 'the source has yet to apply retention'
   if (mirrorExpires(seen) && keepsExpired(mirror)) yield 'the mirror keeps a segment of expired records'

@@ -204,6 +204,16 @@ export function isRewound({ source, mirror: { group, uncommitted }, run }: Obser
   )
 }
 
+/** A stop moves a group that has read every record past the handover's markers. */
+export function isPastMarkers({ source, mirror: { group, uncommitted }, run, isStopped }: Observation): boolean {
+  if (!isStopped || !group || !source.group || group.offset !== uncommitted.end) return false
+  const { offset: last } = source.group
+  const commits = run.mayBeRewound ? [uncommitted.start, ...run.commits.filter(commit => commit <= last)] : []
+  return [last, ...commits].some(
+    commit => commit < group.offset && uncommitted.records.every(({ offset }) => offset < commit),
+  )
+}
+
 export function* syncDifferences(seen: Observation): Generator<string> {
   const { source, mirror, run, isStopped } = seen
   const keys = ['cleanup.policy', 'delete.retention.ms', 'message.timestamp.type']
@@ -215,7 +225,7 @@ export function* syncDifferences(seen: Observation): Generator<string> {
       yield `${key} is ${source.configs[key]} at the source and ${mirror.configs[key]} at the mirror`
   const { start } = mirror.uncommitted
   const isClamped = source.group && mirror.group && source.group.offset < start && mirror.group.offset <= start
-  if (!isClamped && !isRewound(seen) && !isDeepStrictEqual(source.group, mirror.group))
+  if (!isClamped && !isRewound(seen) && !isPastMarkers(seen) && !isDeepStrictEqual(source.group, mirror.group))
     yield `the group is at ${JSON.stringify(source.group)} at the source and ` +
       `${JSON.stringify(mirror.group)} at the mirror`
 }

@@ -186,9 +186,11 @@ function checkGroups({ notes }: RunningRehearsal, { stops, bounds, committed }: 
     notes.expect(end === stable, `${partition}: readers of committed records stop at ${stable} of ${end}`)
   let count = 0
   for (const [group, offsets] of committed)
-    for (const [partition, offset] of Object.entries(offsets)) {
+    for (const [partition, position] of Object.entries(offsets)) {
       count++
       const stop = stops.get(partition) ?? 0
+      // A failover moves a group from the stop offset past its markers.
+      const offset = position === bounds.get(partition)?.end ? Math.min(position, stop) : position
       notes.expect(offset <= stop, `${group} ${partition}: offset ${offset} is above the data, which ends at ${stop}`)
       const place = before[group]?.[partition]
       const read = Math.max(place?.committed ?? 0, ...(place?.runs.map(([, last]) => last + 1) ?? []))

@@ -118,9 +118,11 @@ async function checkGroups(rehearsal: RunningRehearsal, before: Deliveries): Pro
     const [there, mirrored] = [await committedBy(fixture.source, id), await committedBy(fixture.mirror, id)]
     for (const [partition, offset] of Object.entries(there)) {
       const { start = 0, end = 0 } = bounds.get(partition) ?? {}
-      const wanted = Math.max(start, Math.min(offset, end))
+      const inLog = Math.max(start, Math.min(offset, end))
+      // A promote moves a group at the end past its markers.
+      const wanted = inLog === end ? here.get(partition)?.end : inLog
       partitions++
-      if (wanted !== offset) clamped++
+      if (inLog !== offset) clamped++
       notes.expect(mirrored[partition] === wanted, `${id} ${partition}: ${mirrored[partition]} here, not ${wanted}`)
       // The client's own memory of what was acknowledged, beside what the source says.
       const acknowledged = before[id]?.[partition]?.committed ?? -1

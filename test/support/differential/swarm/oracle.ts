@@ -256,10 +256,16 @@ function* keyFindings(seen: Evidence): Generator<Finding> {
 function* groupFindings({ history, mirror, source, commits, stop }: Evidence): Generator<Finding> {
   const { group, start, end } = mirror
   if (!('consumer.offset.sync.enable' in history.link.configs) || source.group === undefined) return
-  const isAt = (commit: number) => group !== undefined && (group === commit || (commit < group && group <= start))
+  // A stop also moves a group past its markers, behind the last record.
+  const passesMarkers = (offset: number) =>
+    group === end && offset < end && mirror.rows?.every(([at]) => at < offset) === true
+  const isAt = (commit: number) =>
+    group !== undefined && (group === commit || (commit < group && group <= start) || passesMarkers(commit))
   const isRight =
     stop === 'promote'
       ? isAt(source.group)
-      : group === undefined || (group <= Math.max(start, ...commits) && group <= end)
+      : group === undefined ||
+        (group <= Math.max(start, ...commits) && group <= end) ||
+        passesMarkers(Math.max(start, ...commits))
   if (!isRight) yield { kind: 'group', text: `the group is at ${group}, and has committed ${commits} at the source` }
 }
