@@ -120,7 +120,7 @@ async function checkGroups(rehearsal: RunningRehearsal, before: Deliveries): Pro
       const { start = 0, end = 0 } = bounds.get(partition) ?? {}
       const inLog = Math.max(start, Math.min(offset, end))
       // A promote moves a group at the end past its markers.
-      const wanted = inLog === end ? here.get(partition)?.end : inLog
+      const wanted = inLog === end ? (here.get(partition)?.end ?? end) : inLog
       partitions++
       if (inLog !== offset) clamped++
       notes.expect(mirrored[partition] === wanted, `${id} ${partition}: ${mirrored[partition]} here, not ${wanted}`)
