@@ -9,7 +9,12 @@ type Facts = Parameters<typeof accessFindings>[0]
 
 function lines(source: object, destination: object, more: Partial<Facts> = {}): string {
   const cluster = { acls: [], scramUsers: new Map(), quotas: [], access: { bootstrapServers: 'new:9092' } }
-  const selection = { configs: new LinkConfigs(new Map()), selected: [{ name: 'orders' }], transactionalIds: [] }
+  const selection = {
+    configs: new LinkConfigs(new Map()),
+    selected: [{ name: 'orders' }],
+    transactionalIds: [],
+    readingGroups: [],
+  }
   const plan = {
     source: { ...cluster, ...selection, principal: 'User:link', ...source },
     destination: { ...cluster, principal: 'User:nodes', ...destination },
@@ -49,4 +54,10 @@ test('a synced wildcard that closes an open destination is no difference, and a 
 
 test('ACLs that the principal may not read are unknown', () => {
   match(lines({}, { acls: undefined, deniesAcls: true }), /^WARNING Who may use the destination is unknown.*Describe/)
+})
+
+test('only the groups that read the selection get a grant', () => {
+  const groups = [{ groupId: 'billing' }, { groupId: 'other-team' }]
+  match(lines({ groups, readingGroups: ['billing'] }, {}), /--operation Read --group billing$/)
+  match(lines({ groups, readingGroups: undefined }, {}), /--topic orders\nWARNING The groups .* are unknown[^\n]*$/)
 })

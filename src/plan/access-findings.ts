@@ -2,9 +2,9 @@
 import type { Finding } from '../core/findings.ts'
 import { listed } from '../core/listed.ts'
 import { shellWord } from '../core/shell-words.ts'
-import { compareAccess, type UsedResource } from '../link/comparison/compare-access.ts'
+import { compareAccess, type UsedResource, unknownAccess } from '../link/comparison/compare-access.ts'
 import { compareUnmoved } from '../link/comparison/compare-unmoved.ts'
-import { type AccessFacts, type AclBinding, commitsOffsets, isShareGroup, unread } from '../link/ports/index.ts'
+import { type AccessFacts, type AclBinding, unread } from '../link/ports/index.ts'
 import { aclsInScope, linkOnlyPrincipals } from '../link/tasks/acls/acl-scope.ts'
 import { withoutWriteBlocks } from '../link/tasks/acls/write-block-acls.ts'
 import { adminFileOf } from './files/grant-script.ts'
@@ -24,6 +24,8 @@ const STANDALONE: AccessFacts = {
   ownPrincipals: [],
   usesIam: false,
 }
+
+const UNKNOWN_GROUPS = 'The groups that read the selection are unknown, and so is their access.'
 
 export function accessFindings(plan: Facts): Finding[] {
   const { source, destination } = plan
@@ -45,7 +47,8 @@ export function accessFindings(plan: Facts): Finding[] {
     aclsCommand: `kafka-acls --bootstrap-server ${address} --command-config "$${adminFileOf('destination')}"`,
   } as const
   const unmoved = compareUnmoved(comparison).filter(({ subject }) => !comparison.source.ownPrincipals.includes(subject))
-  return [...compareAccess(comparison).map(one => ({ ...one, subject: 'ACLs' })), ...byMessage(unmoved)]
+  const unknown = source.readingGroups ? [] : [unknownAccess('WARNING', 'unknown', UNKNOWN_GROUPS)]
+  return [...compareAccess(comparison).map(one => ({ ...one, subject: 'ACLs' })), ...unknown, ...byMessage(unmoved)]
 }
 
 function factsOf(
@@ -61,7 +64,7 @@ function factsOf(
   return { ...known, rules: unread(scan.deniesAcls ? 'that needs Describe on the cluster' : 'the request failed') }
 }
 
-function resourcesOf({ source: { selected, groups = [], transactionalIds } }: Facts): UsedResource[] {
+function resourcesOf({ source: { selected, readingGroups = [], transactionalIds } }: Facts): UsedResource[] {
   const used = (type: UsedResource['type'], name: string, uses: UsedResource['uses']): UsedResource => ({
     type,
     sourceName: name,
@@ -70,9 +73,7 @@ function resourcesOf({ source: { selected, groups = [], transactionalIds } }: Fa
   })
   return [
     ...selected.map(({ name, recordsPerSecond }) => used('TOPIC', name, recordsPerSecond ? ['WRITE'] : [])),
-    ...groups
-      .filter(group => commitsOffsets(group) || isShareGroup(group))
-      .map(({ groupId }) => used('GROUP', groupId, [])),
+    ...readingGroups.map(groupId => used('GROUP', groupId, [])),
     ...transactionalIds.map(id => used('TRANSACTIONAL_ID', id, ['WRITE'])),
   ]
 }

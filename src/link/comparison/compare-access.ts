@@ -67,7 +67,8 @@ const IMPLY_DESCRIBE = operationsOf('READ', 'WRITE', 'DELETE', 'ALTER')
 const UNNAMED: Requester = { principal: EVERYONE, host: ANY_HOST }
 /** A character of Unicode's private use area. After a prefix, it gives a name that no longer pattern matches. */
 const ANY_REST = '\ue000'
-const SOURCE_DEFAULT = "Pass the source's allow.everyone.if.no.acl.found as --source-allows-everyone."
+const SOURCE_DEFAULT =
+  "A cutover or a plan takes the source's allow.everyone.if.no.acl.found as --source-allows-everyone."
 
 /** A finding about one resource. Those that differ only in the resource are reported together. */
 interface Difference {

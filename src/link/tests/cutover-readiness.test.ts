@@ -670,3 +670,20 @@ test('access at a source that is down is unknown', async () => {
   fixture.source.failure = { failure: 'tcp', message: 'refused' }
   match((await report(fixture)).of('acls'), /^WARNING source: Who may use the source is unknown.*refused\.$/)
 })
+
+test('a link that is no super user, and reads a topic without an ACL, shows that the source is open', async () => {
+  const fixture = await mirroring()
+  const { source } = fixture
+  fixture.cluster.deniesWithoutAcl = true
+  source.admin.ownUsers = ['link']
+  const statusNow = async () => (await report(fixture)).of('acls').split(' ')[0]
+  equal(await statusNow(), 'WARNING', 'the link may be a super user')
+  source.admin.hasAlter = false
+  equal(await statusNow(), 'FAILED')
+  source.admin.hasAlter = true
+  source.acls = { kind: 'acls', acls: [{ ...allowEveryone('audit'), principal: 'User:link', operation: 3 }] }
+  equal(await statusNow(), 'FAILED')
+  equal((await report(fixture, { sourceAllowsEveryone: false })).of('acls'), '')
+  source.unreadable.add('orders')
+  equal(await statusNow(), 'WARNING', 'the source denies the topic')
+})

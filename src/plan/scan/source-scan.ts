@@ -11,6 +11,7 @@ import { isSelected, type NameFilter, parseNameFilters } from '../../link/config
 import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../link/config/topic-rules.ts'
 import type { SourceCluster, SourceGroup, SourceSurvey } from '../../link/ports/index.ts'
 import { checkReach } from '../../link/remote/checks/reach-checks.ts'
+import { groupKinds } from '../../link/tasks/groups/group-kinds.ts'
 import { kafkaSource } from '../../source/source-cluster.ts'
 import type { PlanRequest } from '../plan-request.ts'
 import { type ClusterScan, orUnknown, scanCluster } from './cluster-scan.ts'
@@ -28,6 +29,8 @@ export interface SourceScan extends ClusterScan {
   readonly leftOut: readonly string[]
   /** Undefined if the list is incomplete. */
   readonly groups: readonly SourceGroup[] | undefined
+  /** The selected groups that have offsets in the selected topics. Undefined if the offsets could not be read. */
+  readonly readingGroups: readonly string[] | undefined
   /** Those that write to the selection, and that the principal may describe. */
   readonly transactionalIds: readonly string[]
   /** Of the topics that may have the most offset gaps. */
@@ -83,6 +86,8 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
     ])
     const transactional = selected.filter(({ isTransactional }) => isTransactional)
     const writers = await mapAll(transactional, ({ name }) => orUnknown(source.transactionalWriters(name)))
+    const listed = listing?.groups.filter(({ groupId }) => isSelected(groupFilters, groupId))
+    const readingGroups = listed && (await orUnknown(groupsReading(source, listed, selected)))
     progress('Sampling offset gaps')
     return {
       ...scan,
@@ -93,13 +98,29 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       line: survey.line,
       selected,
       leftOut: matching.map(({ name }) => name).filter(isLeftOutOfAutoCreate),
-      groups: listing?.problem ? undefined : listing?.groups.filter(({ groupId }) => isSelected(groupFilters, groupId)),
+      groups: listing?.problem ? undefined : listed,
+      readingGroups,
       transactionalIds: [...new Set(writers.flatMap(found => found?.transactionalIds ?? []))],
       samples: request.destination ? await sampleGaps(source, selected) : [],
     }
   } finally {
     await source.close()
   }
+}
+
+async function groupsReading(
+  source: SourceCluster,
+  groups: readonly SourceGroup[],
+  topics: readonly TopicInventory[],
+): Promise<string[]> {
+  const names = new Set(topics.map(({ name }) => name))
+  const { signal } = new AbortController()
+  const byKind = await mapAll(groupKinds, async kind => {
+    const ids = groups.filter(kind.keeps).map(({ groupId }) => groupId)
+    const found = await kind.atSource(source, ids, signal)
+    return ids.filter(id => found?.offsets.get(id)?.some(({ topic }) => names.has(topic)))
+  })
+  return byKind.flat()
 }
 
 /** The same sample as in the dry run of a mirror in client mode. */

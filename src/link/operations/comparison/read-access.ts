@@ -5,10 +5,11 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { compareAccess, type UsedResource, unknownAccess } from '../../comparison/compare-access.ts'
 import { compareUnmoved } from '../../comparison/compare-unmoved.ts'
+import { EffectiveAccess } from '../../comparison/effective-access.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
-import { type AccessFacts, type AccessRules, type SourceCluster, unread } from '../../ports/index.ts'
+import { type AccessFacts, type AccessRules, type AclBinding, type SourceCluster, unread } from '../../ports/index.ts'
 import { fencedWritersOf } from '../../remote/status/source-chain.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { lateBlocksOf } from '../../state/records/cutover-record.ts'
@@ -64,7 +65,7 @@ export async function accessFindings(
   const orNone = (find: (reading: Reading) => Promise<Found & { readonly read?: ReadonlySet<string> }>) =>
     cluster.whileResponding(() => find(reading)).catch(problem => ({ resources: [], problem, read: undefined }))
   const [source, destination, groups, writers, written] = await Promise.all([
-    sourceAccess(context, linkId, options),
+    sourceAccess(context, linkId, topics, options),
     destinationAccess(context, linkId, topics),
     orNone(syncedGroups),
     orNone(transactionalIds),
@@ -111,9 +112,16 @@ export async function accessFindings(
   }
 }
 
-async function sourceAccess(context: Context, linkId: Uuid, options: AccessOptions): Promise<AccessFacts> {
+async function sourceAccess(
+  context: Context,
+  linkId: Uuid,
+  topics: Topics,
+  options: AccessOptions,
+): Promise<AccessFacts> {
   const { runtime, source, status } = requireRunning(context, linkId)
   const { signal } = options
+  const { configs } = runtime
+  const usesIam = configs.overrides.get('sasl.mechanism') === 'AWS_MSK_IAM'
   const readRules = async (): Promise<AccessRules> => {
     const [found, view] = await Promise.all([source.describeAcls(signal), status.recent()])
     if (found.kind !== 'acls') return { kind: 'no-authorizer' }
@@ -122,7 +130,10 @@ async function sourceAccess(context: Context, linkId: Uuid, options: AccessOptio
     const acls = withoutFenceAcls(withoutWriteBlocks(found.acls, blocks), topic => fencedWritersOf(view, topic))
     // A block has an ALLOW only if the operator has stated that the source allows access without an ACL.
     const wasStated = blocks.some(({ createsAllow }) => createsAllow) || undefined
-    return { kind: 'acls', acls, allowsIfNoAcl: options.sourceAllowsEveryone ?? wasStated }
+    const stated = options.sourceAllowsEveryone ?? wasStated
+    if (stated !== undefined || usesIam) return { kind: 'acls', acls, allowsIfNoAcl: stated }
+    const isOpen = await isSeenOpen({ source, configs, topics, signal }, found.acls).catch(() => false)
+    return { kind: 'acls', acls, allowsIfNoAcl: isOpen || undefined }
   }
   const [rules, scramUsers, quotas, users] = await Promise.all([
     source.whileResponding(readRules).catch(unread),
@@ -130,16 +141,22 @@ async function sourceAccess(context: Context, linkId: Uuid, options: AccessOptio
     source.whileResponding(() => source.admin.clientQuotas(signal)).catch(unread),
     source.admin.ownUserNames().catch(() => []),
   ])
-  const { configs } = runtime
   const forwards = configs.must('mirror.produce.forwarding.enable')
   const ownPrincipals = [...linkOnlyPrincipals(users, rules.kind === 'acls' ? rules.acls : [], forwards)]
-  return {
-    rules,
-    scramUsers,
-    quotas,
-    ownPrincipals,
-    usesIam: configs.overrides.get('sasl.mechanism') === 'AWS_MSK_IAM',
-  }
+  return { rules, scramUsers, quotas, ownPrincipals, usesIam }
+}
+
+/**
+ * True if the link may describe a topic that no ACL covers, although it is no super user. A super user has Alter on the
+ * cluster, and needs no ACL that names it.
+ */
+async function isSeenOpen({ source, topics, signal }: Reading, acls: readonly AclBinding[]): Promise<boolean> {
+  const access = new EffectiveAccess({ kind: 'acls', acls, allowsIfNoAcl: undefined })
+  const uncovered = topics.find(({ sourceTopic }) => access.to('TOPIC', sourceTopic).kind === 'unknown')
+  if (!uncovered) return false
+  const own = (await source.admin.ownUserNames()).map(user => `User:${user}`)
+  const isBound = acls.some(acl => own.includes(acl.principal)) || (await source.admin.mayAlterAcls(signal)) === false
+  return isBound && (await source.describeTopics([uncovered.sourceTopic], signal)).length > 0
 }
 
 async function destinationAccess(context: Context, linkId: Uuid, topics: Topics): Promise<AccessFacts> {

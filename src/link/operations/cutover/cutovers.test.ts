@@ -304,7 +304,7 @@ test('the readiness report names what would affect clients, and only strict mode
       'WARNING topics: User:app loses Read on the topic orders at the destination. Grant that there, or remove the ' +
         'DENY that overrides the grant.',
       'WARNING transactional ids: The source has no ACL for the transactional id checkout. It may allow access without ' +
-        "one, but the destination allows no client to Write. Grant the applications access. Pass the source's " +
+        "one, but the destination allows no client to Write. Grant the applications access. A cutover or a plan takes the source's " +
         'allow.everyone.if.no.acl.found as --source-allows-everyone.',
       'WARNING User:app: The user has SCRAM credentials only at the source.',
     ],
