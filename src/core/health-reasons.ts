@@ -91,7 +91,8 @@ const rows = {
     level: 'UNHEALTHY',
     words: 'with missing records',
     cause: 'Records were deleted at the destination, and the source still has them.',
-    remedy: 'Delete the mirror and create it again, or delete the records at the source too.',
+    remedy:
+      'Delete the mirror and create it again, or accept the loss with `lockstep mirror resume --accept-missing-records`.',
     appliesTo: 'unstopped',
     blocksPromote: true,
     hasOwnCheck: true,

@@ -11,6 +11,10 @@ export const mirrorActionOptions = {
     field: 'accept_fillers',
     summary: 'continue although consumers can read fillers, which the source does not have (client mode)',
   },
+  acceptMissingRecords: {
+    field: 'accept_missing_records',
+    summary: 'accept that the mirror lacks the records below its present log start offsets',
+  },
   useRecoveryPoint: {
     field: 'use_recovery_point',
     summary: 'rewind groups to the recovery point, however old it is',
@@ -88,7 +92,7 @@ const rows = {
   resume: {
     label: 'Resume',
     summary: 'resume paused mirror topics, or failed ones that still match their source',
-    options: ['acceptFillers'],
+    options: ['acceptFillers', 'acceptMissingRecords'],
     reached: [...following, 'PENDING_SYNCHRONIZE'],
   },
   'reverse-and-start-mirror': {

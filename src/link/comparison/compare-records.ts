@@ -33,7 +33,8 @@ interface MissingRange {
 const CLOCK_SKEW_MS = 60_000
 
 export const MISSING_RECORDS_REMEDY: string =
-  'Delete the mirror and create it again. If the records are not needed, delete them at the source too, or fail over'
+  'Delete the mirror and create it again. If the records are not needed, run "lockstep mirror resume" with ' +
+  '--accept-missing-records (accept_missing_records)'
 
 /**
  * Rejects if a cluster cannot be read. With the `explainedStarts` of an earlier result, it sends the source no request

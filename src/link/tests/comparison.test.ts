@@ -120,7 +120,11 @@ test('a start offset is no difference, but a group below it is', async t => {
     skipping.map(({ status, subject }) => [status, subject]),
     [['FAILED', 'billing']],
   )
-  match(textsOf((await act('promote', true))?.warnings).join(), /billing: The group would skip offsets 3 to 19/)
+  for (const validateOnly of [true, false])
+    match(
+      textsOf((await act('promote', validateOnly))?.warnings).join(),
+      /billing: The group would skip offsets 3 to 19/,
+    )
 })
 
 test("a mirror's own retention explains only the records that have expired", async t => {
@@ -145,6 +149,28 @@ test('no retention explains the old keys that a compacted mirror lacks', async t
   fixture.source.topics.get('orders')?.configs.set('cleanup.policy', { value: 'compact', overridden: true })
   log.logStartOffset = 10
   deepEqual([await codes(), (await verify()).outcome], [['RECORDS_MISSING'], 'DIFFERENT'])
+})
+
+test('the operator can accept missing records, but a group that needs them is still reported', async t => {
+  const { fixture, log, codes, verify } = await mirroring(t)
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  log.logStartOffset = 10
+  deepEqual(await codes(), ['RECORDS_MISSING'])
+  await fixture.engine.alterMirrors('west', 'resume', { selection, validateOnly: false, acceptMissingRecords: true })
+  await fixture.start()
+  deepEqual(await codes(), [])
+  const { outcome, findings } = await verify()
+  deepEqual([outcome, findings[0]?.code], ['EQUAL', 'GROUP_SKIPS_RECORDS'])
+})
+
+test('what an own retention has deleted is not missing when the link syncs retention again', async t => {
+  const { fixture, log, codes } = await mirroring(t, OWN_RETENTION)
+  log.logStartOffset = 10
+  const change = { name: 'topic.config.sync.include', operation: 'DELETE', value: null } as const
+  await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
+  deepEqual(await codes(), [])
+  log.logStartOffset = 15
+  deepEqual(await codes(), ['RECORDS_MISSING'])
 })
 
 test('a comparison that keeps failing lowers the health of a mirror that has no other reason', async t => {

@@ -72,6 +72,7 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
       )}
       {(facts?.options ?? [])
         .filter(flag => flag !== 'together' || topics.length > 1)
+        .filter(flag => flag !== 'acceptMissingRecords')
         .filter(flag => flag !== 'acceptFillers' || clientGuarantee.value !== undefined)
         .filter(flag => !RECOVERY_OPTIONS.includes(flag) || dry.value?.some(row => row.recovery_point))
         .map(flag => (

@@ -125,8 +125,9 @@ export async function compareClusters(
     .sort(worstFirst)
 }
 
-/** For the result of a dry run. */
-export function warningsOf(findings: readonly Finding[]): Warning[] {
+/** For the result of an action. An unknown that is only INFO needs no attention, and would appear in every result. */
+export function warningsOf(all: readonly Finding[]): Warning[] {
+  const findings = all.filter(({ status, code }) => status !== 'INFO' || code !== 'ACCESS_UNKNOWN')
   const shown = findings
     .slice(0, WARNINGS_MAX)
     .flatMap(({ code = 'CLUSTERS_DIFFER', subject, message, commands }) =>

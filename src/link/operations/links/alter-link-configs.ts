@@ -1,13 +1,18 @@
 /** Changes the properties of a running link, and applies them to its connections and mirrors at once. */
 
+import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
 import { coded } from '../../../core/warnings.ts'
 import type { AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { isComparable } from '../../comparison/expected-records.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
+import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { type AcceptingContext, acceptLogStarts } from '../mirrors/accept-log-starts.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
@@ -20,7 +25,9 @@ type Decided = Omit<AlteredConfigs, 'warnings'> & AlterLinkReport
 
 /** Resolves when the new properties are in effect. Rejects, and changes nothing, if any of them is invalid. */
 export async function alterLinkConfigs(
-  context: PlannedLinkContext & Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes' | 'runtime'>,
+  context: PlannedLinkContext &
+    AcceptingContext &
+    Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes' | 'runtime'>,
   subject: { link: string; changes: Changes | ((present: LinkRecord['configs']) => Changes) },
   options: { validateOnly: boolean },
 ): Promise<AlterLinkReport> {
@@ -41,6 +48,8 @@ export async function alterLinkConfigs(
     const keys = changesTo(link).map(({ name }) => name)
     context.logger.info('link properties changed', { link: link.name, keys, cleared: altered.cleared })
     await context.reconcile()
+    if (logStartFollowsSource(altered.configs) && !logStartFollowsSource(new LinkConfigs(link.configs)))
+      await acceptOwnRetention(context, link)
   }
   const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
   const ofWrites = await writeWarnings(context, link, altered.configs)
@@ -48,6 +57,22 @@ export async function alterLinkConfigs(
     warnings: [...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...coded('MIRROR_PREVIEW', ...previews)],
     cleared: altered.cleared,
   }
+}
+
+/** What the mirrors' own retention has deleted stays the operator's choice when the link syncs retention again. */
+async function acceptOwnRetention(
+  context: PlannedLinkContext & AcceptingContext,
+  { linkId }: LinkRecord,
+): Promise<void> {
+  await mapAll(context.desired.mirrorsOf(linkId).filter(isComparable), record =>
+    acceptLogStarts(context, record, { reason: "the mirror's own retention has ended" }).catch(error =>
+      // The health then reports the records, with the remedy.
+      context.logger.warn('the log start offsets were not recorded', {
+        topic: record.mirrorTopic,
+        error: messageOf(error),
+      }),
+    ),
+  )
 }
 
 function decided(

@@ -36,9 +36,9 @@ import { leftBehindByFailover, leftBehindByPromote } from './topics-left-behind.
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
 const COMPARED_TOPICS_MAX = 128
-const COMPARISON_MS = 20_000
-/** The source of a failover may be lost. */
-const FAILOVER_COMPARISON_MS = 5000
+const COMPARISON_MS = { preview: 20_000, run: 5000 }
+/** The source of a failover may be lost, and the failover itself must not wait for it. */
+const FAILOVER_COMPARISON_MS = { preview: 5000 }
 
 export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly link: string
@@ -73,7 +73,7 @@ export async function alterMirrors(
   // Only the response waits for these checks, never the action.
   const omitted = work.findOmitted?.(context, link, topics)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
-  const timeoutMs = request.validateOnly && !request.isOfCutover ? work.comparisonMs : undefined
+  const timeoutMs = request.isOfCutover ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
   const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
   const { report, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
   const plan = { ...request, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits, recovery }
@@ -132,8 +132,8 @@ interface ActionWork {
   /** These run beside the action, and add warnings to its response. */
   readonly findOmitted?: typeof findOmittedPartitions
   readonly findLeftBehind?: typeof leftBehindByFailover
-  /** How long the dry run may compare the clusters. Absent if no application moves. */
-  readonly comparisonMs?: number
+  /** How long the response may wait for the comparison of the clusters. Absent if no application moves. */
+  readonly comparisonMs?: { readonly preview: number; readonly run?: number }
   /** The action moves no partitions, so it works while this node's metadata is outdated. */
   readonly needsNoController?: boolean
   /** Runs once for all accepted topics, and adds a report to their rows. */

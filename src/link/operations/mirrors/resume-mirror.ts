@@ -1,6 +1,6 @@
 /** Resume: a paused mirror continues at its log end. A failed one does too, if its log still matches the source. */
 
-import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { coded } from '../../../core/warnings.ts'
@@ -20,7 +20,9 @@ import {
 } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { disturbedPartitions, type MirrorRecord } from '../../state/records/mirror-record.ts'
+import { followsSource } from '../../state/records/mirror-topic-state.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
+import { acceptLogStarts } from './accept-log-starts.ts'
 import { ACCEPT_FILLERS, type Deleted, deletedAtSource, fillersFor, needsConsent } from './overtaken-mirror.ts'
 
 type Context = Pick<
@@ -35,20 +37,21 @@ const parallel = 8
 
 /** Resolves when fetching has resumed. Rejects if the mirror's state forbids it, or with MIRROR_CANNOT_RESUME. */
 export async function resumeMirror(context: Context, id: MirrorId, options: Options): Promise<ActionResult> {
+  if (onlyAccepts(context, id, options)) {
+    await acceptDeletions(context, context.changes.current(id), options)
+    return mirrorPositions(context, id)
+  }
   // The checks run outside the mirror's queue, so that a failover never waits for an unresponsive source.
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
   const warnings = checkFillers(context, record, { deleted, ...options })
   if (options.acceptFillers && record.state !== 'ACTIVE') await context.destination.fillers?.accept(record.topicId)
-  const emptied = await emptiedPartitions(context, record)
+  await acceptDeletions(context, record, options)
   return await context.operations.run(mirrorQueue(id), async () => {
     const again = record.failedFrom === 'PENDING_STOPPED' ? '; run the failed promote again' : ''
     const { topicId } = record
     const event = { event: 'resume', reason: `resumed on request${again}` } as const
-    await context.changes.transition({ ...id, topicId }, event, next => ({
-      ...next,
-      startOffsets: next.startOffsets.map((offset, partition) => Math.max(offset, emptied.get(partition) ?? 0)),
-    }))
+    await context.changes.transition({ ...id, topicId }, event)
     // The source may have added partitions during the pause. The mirror would be HEALTHY without them.
     context.runtime(id.linkId)?.task('PartitionSync')?.start()
     await context.reconcile()
@@ -56,23 +59,27 @@ export async function resumeMirror(context: Context, id: MirrorId, options: Opti
   })
 }
 
-/**
- * The log start offsets of the partitions that a foreign write has failed, and that the operator has emptied as the
- * remedy says. They become the start offsets, so that the deleted records do not count as missing.
- */
-async function emptiedPartitions(
-  { destination }: Context,
-  { topicId, failures }: MirrorRecord,
-): Promise<Map<number, number>> {
-  const written = failures.filter(({ error }) => error === 'FOREIGN_WRITE')
-  const emptied = await mapAll(written, async ({ partition }) => {
-    const { logStartOffset, logEndOffset } = (await destination.openLog(topicId, partition)).state()
-    return logStartOffset === logEndOffset ? [[partition, logStartOffset] as const] : []
+/** A mirror that lacks records keeps running, so there may be nothing to resume. */
+function onlyAccepts({ changes }: Context, id: MirrorId, { acceptMissingRecords = false }: Options): boolean {
+  const { state, held, stopping } = changes.current(id)
+  return acceptMissingRecords && followsSource(state) && !held && !stopping
+}
+
+async function acceptDeletions(context: Context, record: MirrorRecord, options: Options): Promise<void> {
+  if (options.acceptMissingRecords) {
+    await acceptLogStarts(context, record, { reason: 'the operator accepted the missing records' })
+    return context.runtime(record.linkId)?.task('RecordComparison')?.start()
+  }
+  // The remedy for a foreign write is to empty the partition and resume, which accepts that deletion too.
+  await acceptLogStarts(context, record, {
+    reason: 'resumed without the records of a partition that had a foreign write',
+    partitions: record.failures.flatMap(({ error, partition }) => (error === 'FOREIGN_WRITE' ? partition : [])),
+    applies: ({ logStartOffset, logEndOffset }) => logStartOffset === logEndOffset,
   })
-  return new Map(emptied.flat())
 }
 
 export async function previewResume(context: Context, id: MirrorId, options: Options): Promise<ActionResult> {
+  if (onlyAccepts(context, id, options)) return mirrorPositions(context, id)
   const record = await assertResumable(context, id)
   const deleted = await deletedAtSource(context, record)
   const warnings = checkFillers(context, record, { deleted, ...options })

@@ -8,10 +8,11 @@ import type { TaskError } from '../../api/statuses.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { type ComparedRecords, compareRecords } from '../../comparison/compare-records.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
+import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { GroupActivity } from '../groups/group-activity.ts'
-import { type GroupsQuery, readingGroups } from '../groups/source-groups.ts'
+import { type GroupsQuery, type ReadingGroup, readingGroups } from '../groups/source-groups.ts'
 import { taskErrorOf, topicError } from '../sync-task.ts'
 
 const PERIOD_MS_MIN = 10_000
@@ -19,6 +20,7 @@ const PERIOD_MS_MIN = 10_000
 const PERIOD_MS_PER_PARTITION = 10
 /** A change of leader fails a round or two. */
 const FAILURES_MAX = 3
+const RETENTION_KEYS = ['cleanup.policy', 'retention.ms', 'retention.bytes']
 const GROUPS_MS = 20_000
 
 type Parts = Pick<EngineParts, 'desired' | 'destination' | 'topicConfigs' | 'clock'>
@@ -27,10 +29,11 @@ type ComparedSource = Pick<GroupsQuery, 'source' | 'configs'>
 export class RecordComparison {
   readonly #parts: Parts
   readonly #linkId: Uuid
-  /** By topic id. A change of the link's properties can end a retention that has explained a log start offset. */
-  readonly #found = new Map<Uuid, ComparedRecords & { readonly overrides: unknown }>()
+  /** By topic id. `retention` is what has explained the log start offsets. */
+  readonly #found = new Map<Uuid, ComparedRecords & { readonly retention: string }>()
   readonly #failures = new Map<Uuid, { readonly count: number; readonly message: string }>()
   readonly #activity: GroupActivity
+  #groups: Promise<ReadingGroup[]> | undefined
 
   constructor(parts: Parts, linkId: Uuid, activity: GroupActivity) {
     this.#activity = activity
@@ -51,7 +54,9 @@ export class RecordComparison {
   async compare(link: ComparedSource, mirror: MirrorRecord, signal?: AbortSignal): Promise<readonly Condition[]> {
     const { source, configs } = link
     const known = this.#found.get(mirror.topicId)
-    const explained = known?.overrides === configs.overrides ? known.explainedStarts : []
+    const limits = RETENTION_KEYS.map(key => this.#parts.topicConfigs.of(mirror.topicId, key)?.value)
+    const retention = logStartFollowsSource(configs) ? '' : limits.join()
+    const explained = known?.retention === retention ? known.explainedStarts : []
     const compared = await compareRecords({ ...this.#parts, source, configs, signal }, mirror, explained).catch(
       error => {
         const count = (this.#failures.get(mirror.topicId)?.count ?? 0) + 1
@@ -60,7 +65,7 @@ export class RecordComparison {
       },
     )
     this.#failures.delete(mirror.topicId)
-    this.#found.set(mirror.topicId, { ...compared, overrides: configs.overrides })
+    this.#found.set(mirror.topicId, { ...compared, retention })
     return compared.conditions
   }
 
@@ -80,8 +85,7 @@ export class RecordComparison {
     const blocking = conditions.find(({ code }) => healthReasons[code].blocksPromote)
     if (blocking || conditions.length === 0) return blocking?.message
     // The retention may explain the other missing records, but they matter if a group has yet to read them.
-    const query = { ...link, groupActivity: this.#activity, mirrors: [mirror], clock: this.#parts.clock }
-    const groups = await readingGroups({ ...query, signal: signal ?? AbortSignal.timeout(GROUPS_MS) })
+    const groups = await this.#sourceGroups(link)
     const parts = { source: link.source, destination: this.#parts.destination, signal }
     const [skip] = await compareGroups(
       parts,
@@ -103,6 +107,16 @@ export class RecordComparison {
   /** The round of a promote, which waits while there is an error. */
   finalRound(link: ComparedSource, mirrors: readonly MirrorRecord[], signal: AbortSignal): Promise<TaskError[]> {
     return errorsOf(mirrors, mirror => this.blocker(link, mirror, signal))
+  }
+
+  /** The mirrors of one request share a read. */
+  #sourceGroups(link: ComparedSource): Promise<ReadingGroup[]> {
+    const { source, configs } = link
+    const query = { source, configs, groupActivity: this.#activity, mirrors: this.#mirrors(), clock: this.#parts.clock }
+    this.#groups ??= readingGroups({ ...query, signal: AbortSignal.timeout(GROUPS_MS) }).finally(() => {
+      this.#groups = undefined
+    })
+    return this.#groups
   }
 
   #mirrors(): MirrorRecord[] {
