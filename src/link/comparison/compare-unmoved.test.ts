@@ -33,6 +33,7 @@ test('the users of the resources are named, and so is a user without ACLs, who m
   ])
   deepStrictEqual(lines(source, scram({ app: [1], link: [1], root: [2] }), 'without-acl'), [
     'WARNING User:other: The user has SCRAM credentials only at the source.',
+    'INFO User:tls: The user does not use SCRAM. Test its authentication at the destination.',
   ])
 })
 

@@ -10,7 +10,7 @@ type Comparison = Pick<AccessComparison, 'source' | 'destination' | 'resources'>
 
 /** The users of the source that may use the resources. */
 interface Users {
-  /** Those that an ACL allows to. */
+  /** Those that an ACL names. */
   readonly named: readonly string[]
   readonly includes: (user: string) => boolean
 }
@@ -30,7 +30,9 @@ function sourceUsers({ source: { rules }, resources }: Comparison): Users {
   const users = usersOf(new EffectiveAccess(rules), resources)
   const known = new Set(rules.acls.map(({ principal }) => principal))
   return {
-    named: [...users].flatMap(principal => /^User:(?!\*$|ANONYMOUS$)(.+)$/.exec(principal)?.[1] ?? []),
+    named: [...(users.has(EVERYONE) ? known : users)].flatMap(
+      principal => /^User:(?!\*$|ANONYMOUS$)(.+)$/.exec(principal)?.[1] ?? [],
+    ),
     // A user without any ACL may be a super user.
     includes: user => users.has(EVERYONE) || users.has(`User:${user}`) || !known.has(`User:${user}`),
   }
