@@ -67,7 +67,10 @@ class Site {
   }
 
   async hasMirrored(topic: string, end: number): Promise<void> {
-    await eventually(async () => equal((await this.here.describe(topic)).partitions[0]?.highWatermark, end), WAIT)
+    await eventually(async () => {
+      const [{ partitions }, mirror] = await Promise.all([this.here.describe(topic), this.link.describe(topic)])
+      equal(partitions[0]?.highWatermark, end, JSON.stringify(mirror.health_reasons))
+    }, WAIT)
     await this.hasHealth(topic, [])
   }
 
