@@ -44,8 +44,8 @@ export class SimulatedCluster extends FakeCluster {
   readonly #byClients = new Map<string, ClientOffset>()
   /** The logs at the engine's latest reads of a group. The sync, the upkeep and a failover read concurrently. */
   readonly #seen = new Map<string, readonly { readonly bounds: LogBounds; readonly atMs: number }[]>()
-  /** The bounds of each log when it was last opened, which is when the offset sync reads them. */
-  readonly #opened = new Map<string, { from: number; to: number }>()
+  /** The bounds of each log when it was last opened. The offset sync reads them then, beside other tasks. */
+  readonly #opened = new Map<string, readonly { readonly from: number; readonly to: number; readonly atMs: number }[]>()
   /** Groups whose adoption was asked for and not answered. */
   readonly #adopting = new Set<string>()
   /** ACLs that people of this cluster created. */
@@ -207,11 +207,11 @@ export class SimulatedCluster extends FakeCluster {
     const openNodeLog: Destination['openNodeLog'] = (topicId, partition) => {
       const topic = this.topics.get(topicId)
       const log = topic?.logs[partition]
-      if (log)
-        this.#opened.set(placeText({ topic: topic.name, partition }), {
-          from: log.logStartOffset,
-          to: log.logEndOffset,
-        })
+      if (log) {
+        const [place, atMs] = [placeText({ topic: topic.name, partition }), this.#witness.nowMs]
+        const recent = (this.#opened.get(place) ?? []).filter(opened => atMs - opened.atMs <= raceMs)
+        this.#opened.set(place, [...recent, { from: log.logStartOffset, to: log.logEndOffset, atMs }])
+      }
       return inner.openNodeLog(topicId, partition)
     }
     return Object.assign(Object.create(inner) as DestinationAdapter, {
@@ -235,7 +235,7 @@ export class SimulatedCluster extends FakeCluster {
     demand(!this.#witness.isStopped(topic.topicId), () => `${what()} is written after the stop of the topic`)
     // The log may move between the look at it and the write; the next round follows.
     const seen = (this.#seen.get(groupId) ?? []).map(read => read.bounds)
-    const bounds = [this.#bounds(), ...seen, this.#opened].map(all => all?.get(place))
+    const bounds = [...[this.#bounds(), ...seen].map(all => all?.get(place)), ...(this.#opened.get(place) ?? [])]
     demand(
       bounds.some(log => log && written.offset >= log.from && written.offset <= log.to),
       () => `${what()} is written, the mirror has ${bounds[0]?.from} to ${bounds[0]?.to}`,
