@@ -51,9 +51,13 @@ export async function readStableOffsets(
   const plain = source.groupOffsets(groupIds, signal)
   // A request for all topics omits a partition whose first commit is pending, so the partitions are named.
   const all = [...topics].map(([topic, count]) => ({ topic, partitions: [...Array(count).keys()] }))
-  const isSmall = groupIds.length * all.reduce((sum, { partitions }) => sum + partitions.length, 0) <= PAIRS_MAX
-  const known = isSmall ? undefined : await plain
+  const partitionCount = all.reduce((sum, { partitions }) => sum + partitions.length, 0)
+  const known = groupIds.length * partitionCount <= PAIRS_MAX ? undefined : await plain
+  // A group without a commit may read any topic. Thousands of them, as console consumers leave behind, exceed the limit.
+  const uncommitted = groupIds.filter(groupId => known && !known.offsets.get(groupId)?.length)
+  const omitted = new Set(uncommitted.slice(Math.floor(PAIRS_MAX / partitionCount)))
   const wanted = groupIds
+    .filter(groupId => !omitted.has(groupId))
     .map(groupId => ({ groupId, topics: topicsRead(all, known?.offsets.get(groupId)) }))
     .filter(group => group.topics.length > 0)
   const reader = new StableReader(wanted)
