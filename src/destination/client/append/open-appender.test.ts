@@ -304,6 +304,23 @@ test("the next owner finds a marker at the offset of a source's record", async (
   assert.equal(log.logEnd, 3)
 })
 
+// The writer kept its position and log start offset, and compared the deleted marker with the source again.
+test('a partition with a foreign marker continues once the operator has deleted its records', async () => {
+  const { fixture, node, kafka, log, clock } = await mirrored('r-')
+  fixture.kill(node)
+  log.mark(1001n, 0, clock.nowMs())
+  await fixture.result(kafka.replicate(log))
+  fixture.produce('rr')
+  const next = fixture.assign()
+  await fixture.caughtUp(next)
+  assert.match(fixture.failures.get(0) ?? '', /differs from the source.*delete all records/)
+  log.deleteRecords(log.logEnd)
+  const compareTail = async (from: number) => `offset ${from} was compared`
+  next.logs[0]?.supervise({ ...idleSupervisor, compareTail, signal: AbortSignal.any([]) })
+  await fixture.result(next.logs[0]?.reclaim() ?? Promise.resolve())
+  assert.equal(next.logs[0]?.state().logStartOffset, 3)
+})
+
 test('records that an unclean leader election loses during a gap are mirrored again, not filled', async () => {
   const { fixture, node, log } = await mirrored('r-r')
   fixture.produce('--r')

@@ -365,8 +365,11 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     const fromOffset = this.#uncomparedFrom()
     if (fromOffset !== undefined && supervisor) {
       const difference = await supervisor.compareTail(fromOffset)
-      if (difference !== undefined)
+      if (difference !== undefined) {
+        // The operator may delete the records before the resume, which must then read the log start offset again.
+        cursor.forgetPosition()
         throw damageOf(`the end of the mirror, from offset ${fromOffset} on, differs from the source: ${difference}`)
+      }
     }
     if (supervisor) cursor.uncomparedFrom = undefined
   }
