@@ -44,6 +44,7 @@ export const warningCodes = {
   GROUP_SKIPS_RECORDS: 'A group would skip records that the source has and the mirror lacks.',
   GROUPS_ACTIVE: 'Some groups are still active at the source.',
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
+  STATE_NOT_REWOUND: "The state of a Kafka Streams application can be ahead of its group's offsets.",
   GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',
   // Access
   LOCKOUT: 'A resource that needs, or may need, no ACL at the source is closed at the destination.',

@@ -26,14 +26,16 @@ import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { RecoveryPoints } from '../tasks/recovery/recovery-points.ts'
+import type { SelectedTopics } from '../tasks/recovery/unmirrored-topics.ts'
 import { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import type { SyncTask } from '../tasks/sync-task.ts'
+import { selectedTopics } from '../tasks/topics/auto-create-mirrors.ts'
 import { RecordComparison } from '../tasks/topics/record-comparison.ts'
 import { SourceActivity } from '../tasks/topics/source-activity.ts'
 import { StrandedRecords } from '../tasks/topics/stranded-records.ts'
 import { stallMsOf } from '../tasks/topics/watchdog.ts'
 import { LinkProbe } from './link-probe.ts'
-import { linkTasks, type TaskedLink } from './link-tasks.ts'
+import { autoCreateParts, linkTasks, type TaskedLink } from './link-tasks.ts'
 import { LinkTunnel } from './link-tunnel.ts'
 
 export class LinkRuntime {
@@ -87,6 +89,7 @@ export class LinkRuntime {
       new RecoveryPoints(parts, {
         linkId: link.linkId,
         configs: () => this.#configs,
+        selectedTopics: (...query) => this.#selectedTopics(...query),
         reportOf: ({ mirrorTopic, topicId }, partition) => {
           if (!parts.destination.leads(topicId, partition)) return parts.nodes.reports.of(topicId, partition)
           const running = this.mirror(mirrorTopic)
@@ -107,6 +110,19 @@ export class LinkRuntime {
     this.#link = link
     this.#configs = new LinkConfigs(link.configs)
     this.#mirrorSettings = mirrorSettingsOf(this.#configs)
+  }
+
+  #selectedTopics(...[mirrored, { source, signal }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {
+    const { linkId, status, configs, health, autoCreation } = this
+    if (!status || !configs.must('auto.create.mirror.topics.enable')) return undefined
+    const list = async (): Promise<string[]> => {
+      const link = { linkId, source, status, configs, health, autoCreation }
+      return await selectedTopics(
+        { ...autoCreateParts(this.#parts, link, signal), readStatus: () => status.recent() },
+        mirrored,
+      )
+    }
+    return list()
   }
 
   get configs(): LinkConfigs {

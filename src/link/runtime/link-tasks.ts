@@ -33,7 +33,7 @@ import { RecoveryTask } from '../tasks/recovery/recovery-task.ts'
 import { confirmsReversals, reversalPeriodMs, reverseMirrors } from '../tasks/reversal/reversal.ts'
 import type { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions } from '../tasks/sync-task.ts'
-import { autoCreateMirrors, retryCreationMs } from '../tasks/topics/auto-create-mirrors.ts'
+import { type AutoCreateParts, autoCreateMirrors, retryCreationMs } from '../tasks/topics/auto-create-mirrors.ts'
 import { chainCheckPeriodMs, checkChains } from '../tasks/topics/chain-check.ts'
 import { syncPartitions } from '../tasks/topics/partition-sync.ts'
 import type { RecordComparison } from '../tasks/topics/record-comparison.ts'
@@ -279,25 +279,37 @@ function peerRound(parts: EngineParts, { linkId, status }: TaskedLink): SyncTask
 
 function autoCreateRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   return async signal => {
-    const { desired, destination, clock } = parts
-    const { linkId, source, status, configs, autoCreation: memory } = link
-    const record = desired.link(linkId)
-    if (record?.remoteClusterId === undefined) throw new SourceError('retriable', 'the source has not been reached yet')
-    const { remoteClusterId: clusterId } = record
-    await destination.refreshTopics()
-    return await autoCreateMirrors({
-      desired,
-      destination,
-      source,
-      clusterId,
-      memory,
-      signal,
-      nowMs: () => clock.monotonicMs(),
-      link: linkFacts(record, configs, link.health),
-      readStatus: () => status.newest(),
-      originsOf: view => topicOrigins(view, { link: record, clusterId: destination.clusterId }),
-      create: discovered => parts.createDiscovered(linkId, discovered, signal),
-    })
+    await parts.destination.refreshTopics()
+    return await autoCreateMirrors(autoCreateParts(parts, link, signal))
+  }
+}
+
+export function autoCreateParts(
+  { desired, destination, clock, createDiscovered }: EngineParts,
+  {
+    linkId,
+    source,
+    status,
+    configs,
+    health,
+    autoCreation: memory,
+  }: Pick<TaskedLink, 'linkId' | 'source' | 'status' | 'configs' | 'health' | 'autoCreation'>,
+  signal: AbortSignal,
+): AutoCreateParts {
+  const record = desired.link(linkId)
+  if (record?.remoteClusterId === undefined) throw new SourceError('retriable', 'the source has not been reached yet')
+  return {
+    desired,
+    destination,
+    source,
+    clusterId: record.remoteClusterId,
+    memory,
+    signal,
+    nowMs: () => clock.monotonicMs(),
+    link: linkFacts(record, configs, health),
+    readStatus: () => status.newest(),
+    originsOf: view => topicOrigins(view, { link: record, clusterId: destination.clusterId }),
+    create: discovered => createDiscovered(linkId, discovered, signal),
   }
 }
 

@@ -166,9 +166,9 @@ test('a response without records does not end the wait of a progress topic', () 
   equal(gate.admitted({ ...empty, highWatermark: 5 }), empty.records)
 })
 
-test('a progress topic names the only other mirror if its source topic is gone', async () => {
+test('a progress topic names the only other mirror if its source topic was recreated', async () => {
   const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'orders' })
-  fixture.source.topics.delete('invoices')
+  fixture.source.addTopic('invoices', 1)
   fixture.write('orders', 1)
   await fixture.pass(20, 1)
   match(fixture.engine.describeMirror('west', 'orders').health.reasons[0]?.message ?? '', /run ahead of invoices\./)

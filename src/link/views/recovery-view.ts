@@ -1,4 +1,5 @@
 /** Describes the recovery point of a link's running mirrors, and the transactions that a failover has left beyond it. */
+
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
@@ -6,13 +7,15 @@ import type { RecoveryPointView, SplitTransactions } from '../api/recovery-api.t
 import { OBJECTIVE_KEY, takesRecoveryPoints } from '../config/recovery-configs.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import type { StopPointRecord } from '../state/records/mirror-record.ts'
+import { followsSource } from '../state/records/mirror-topic-state.ts'
+import { isFollowedProgress } from '../tasks/recovery/recovery-points.ts'
 import { isNewerThan } from '../tasks/recovery/round-list.ts'
 
 export const NAMED_TOPICS_MAX = 10
 
 /** Undefined if the link takes no recovery points, or has no running mirror. */
 export function recoveryPointView(
-  { runtime: runtimeOf, clock }: Pick<OperationContext, 'runtime' | 'clock'>,
+  { runtime: runtimeOf, desired, clock }: Pick<OperationContext, 'runtime' | 'desired' | 'clock'>,
   linkId: Uuid,
 ): RecoveryPointView | undefined {
   const runtime = runtimeOf(linkId)
@@ -20,11 +23,16 @@ export function recoveryPointView(
   const { points } = runtime.groupStates
   const mirrors = points.members().filter(({ state }) => state !== 'STOPPED')
   if (mirrors.length === 0) return undefined
-  const { timeMs: pointMs = 0, heldBackBy } = points.pointOf(mirrors)
-  const lagging = new Set(heldBackBy)
-  // A mirror in its first copy may lack records of any age.
-  const isCopying = mirrors.some(record => lagging.has(record.mirrorTopic) && isNewerThan(record, pointMs))
-  const timeMs = pointMs === 0 || isCopying ? undefined : pointMs
+  const { timeMs: pointMs = 0, heldBackBy: lagging } = points.pointOf(mirrors)
+  // The point says nothing of a mirror in its first copy, or of a progress topic that is not fetched.
+  const uncovered = [
+    ...mirrors.filter(record => pointMs > 0 && isNewerThan(record, pointMs)),
+    ...desired
+      .mirrorsOf(linkId)
+      .filter(record => isFollowedProgress(runtime.configs, record) && !followsSource(record.state)),
+  ]
+  const heldBackBy = [...new Set([...lagging, ...uncovered.map(({ mirrorTopic }) => mirrorTopic)])].sort()
+  const timeMs = pointMs === 0 || uncovered.length > 0 ? undefined : pointMs
   return {
     timeMs: timeMs ?? null,
     ageMs: timeMs === undefined ? null : Math.max(0, Math.round(clock.nowMs() - timeMs)),

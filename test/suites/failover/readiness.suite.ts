@@ -26,6 +26,8 @@ const EVERY_NAME = '[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}
 const SYNCING = {
   'consumer.offset.sync.enable': 'true',
   'consumer.offset.sync.ms': '3600000',
+  // A round of recovery points would create the mirrors that the cutover is to find missing.
+  'consumer.offset.rewind.max.ms': '0',
   'consumer.offset.group.filters': `{"groupFilters":${EVERY_NAME}}`,
 }
 const AUTO_CREATING = {

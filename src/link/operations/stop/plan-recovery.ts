@@ -6,7 +6,7 @@ import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { REWIND_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
-import { syncedGroups } from '../../config/topic-rules.ts'
+import { groupPrefixOf, syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { StoredCommit, WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord, RecoveryChoice } from '../../state/records/mirror-record.ts'
@@ -31,9 +31,12 @@ export interface RecoveryPlan {
   /** The failover records it with each mirror. Undefined if the topics have no recovery point. */
   readonly choice: RecoveryChoice | undefined
   readonly heldBackBy: readonly string[]
+  /** The topics that are too far behind to count, and the time after which they may lack output. */
+  readonly givenUp: { readonly topics: readonly string[]; readonly sinceMs: number } | undefined
   /** How much newer than the recovery point the latest commit is. */
   readonly rewindMs: number
   readonly rewindMaxMs: number
+  readonly groupPrefix: string
   /** The topics of earlier failovers that would make the recovery point older, if there are any. */
   readonly stoppedBefore: { readonly topics: readonly string[]; readonly pointMs: number } | undefined
   /** The request's mirrors that the recovery point is about. */
@@ -68,7 +71,7 @@ export async function planRecovery(
   const mirrors = members.filter(({ mirrorTopic }) => names.has(mirrorTopic))
   const stopped = members.filter(({ mirrorTopic, state }) => state === 'STOPPED' && !names.has(mirrorTopic))
   await withDeadline(clock, CHECK_MS, () => points.check([...mirrors, ...stopped])).catch(() => {})
-  const { timeMs: pointMs, heldBackBy } = points.pointOf(mirrors)
+  const ofAll = points.pointOf(mirrors)
 
   const running = new Set(topics.filter(topic => isRewindable(destination, desired.mirror(linkId, topic))))
   const groups = configs.must('consumer.offset.sync.enable')
@@ -80,13 +83,36 @@ export async function planRecovery(
     ),
   )
   // The limit is about the repeated work. The time since the source was lost adds none.
-  const rewindMs = offsets.reduce((max, { latest }) => Math.max(max, latest.sinceMs + 1 - (pointMs ?? 0)), 0)
+  const latestMs = offsets.reduce((max, { latest }) => Math.max(max, latest.sinceMs + 1), 0)
   const rewindMaxMs = configs.must(REWIND_KEY)
+  const mayGiveUp =
+    !useLatestOffsets &&
+    latestMs - (ofAll.timeMs ?? 0) > rewindMaxMs &&
+    !(useRecoveryPoint && ofAll.timeMs !== undefined)
+  // Topics that are too far behind must not end the protection of the applications that do not write to them.
+  const recent = mayGiveUp ? points.recentPointOf(mirrors, latestMs - rewindMaxMs) : undefined
+  const partial = recent?.timeMs !== undefined && recent.timeMs < latestMs ? recent : undefined
+  const { timeMs: pointMs, heldBackBy } = partial ?? ofAll
+  const rewindMs = Math.max(0, latestMs - (pointMs ?? 0))
   const rewinds = !useLatestOffsets && (useRecoveryPoint === true || rewindMs <= rewindMaxMs)
   const choice = pointMs === undefined ? undefined : { pointMs, rewinds }
-  const { timeMs: olderMs = 0, heldBackBy: lagging } = points.pointOf([...mirrors, ...stopped])
-  const earlier = olderMs < (pointMs ?? 0) ? lagging.filter(topic => !names.has(topic)) : []
+  const { timeMs: olderMs = 0, heldBackBy: lagging } = points.pointOf(partial ? stopped : [...mirrors, ...stopped])
+  const earlier =
+    olderMs < (pointMs ?? 0) ? lagging.filter(topic => stopped.some(each => each.mirrorTopic === topic)) : []
   const stoppedBefore = earlier.length > 0 ? { topics: earlier, pointMs: olderMs } : undefined
   const trailing = new Set(mirrors.flatMap(record => (points.trailsLogStart(record) ? record.mirrorTopic : [])))
-  return { request, choice, heldBackBy, rewindMs, rewindMaxMs, stoppedBefore, mirrors, trailing, offsets }
+  const givenUp = partial && { topics: partial.stale, sinceMs: ofAll.timeMs ?? 0 }
+  return {
+    request,
+    choice,
+    heldBackBy,
+    givenUp,
+    groupPrefix: groupPrefixOf(configs),
+    rewindMs,
+    rewindMaxMs,
+    stoppedBefore,
+    mirrors,
+    trailing,
+    offsets,
+  }
 }

@@ -39,7 +39,7 @@ const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHE
 export async function reportRecovery(context: Context, linkId: Uuid, plan: RecoveryPlan): Promise<RowReport> {
   const { request, choice, heldBackBy, offsets, trailing } = plan
   const isUncovered = ({ latest }: SyncedOffset): boolean => latest.sinceMs >= (choice?.pointMs ?? 0)
-  const inUse = await groupsInUse(context, choice?.rewinds ? offsets.filter(isUncovered) : [])
+  const { inUse, conflicts } = await foreignGroups(context, choice?.rewinds ? offsets.filter(isUncovered) : [])
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
   const warn = recoveryWarner(plan)
@@ -52,8 +52,19 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
     const record = context.desired.mirror(linkId, row.mirrorTopicName)
     if (!record || row.errorCode !== null) return row
     const foreign = new Set(row.groupOffsets?.filter(({ state }) => FOREIGN_STATES.has(state)).map(each => each.group))
-    const own = (byTopic.get(row.mirrorTopicName) ?? [])
-      .filter(({ group }) => !inUse.has(group) && !foreign.has(group))
+    const all = byTopic.get(row.mirrorTopicName) ?? []
+    const isConflict = ({ group, own }: SyncedOffset): boolean => conflicts.has(`${group} ${placeText(own)}`)
+    const isLeft = (offset: SyncedOffset): boolean =>
+      inUse.has(offset.group) || foreign.has(offset.group) || isConflict(offset)
+    // The stop lowers each offset of an idle group that is still the link's, although others are not.
+    const left = all
+      .filter(offset => inUse.has(offset.group) || isConflict(offset))
+      .map(offset => ({
+        ...offset,
+        hereOffset: conflicts.get(`${offset.group} ${placeText(offset.own)}`) ?? offset.own.offset,
+      }))
+    const own = all
+      .filter(offset => !isLeft(offset))
       .map(offset => ({ ...offset, resumesAt: resumption(offset, record) }))
     const repeats = repeatsByGroup(row, own)
     const groupOffsets = row.groupOffsets?.map(
@@ -64,8 +75,11 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
       }),
     )
     const mayExpire = trailing.has(record.mirrorTopic) && (row.retentionBytesAtRisk ?? 0) > 0
-    const warnings = [...warn({ record, offsets: own, mayExpire }), ...(row.warnings ?? [])]
-    return { ...row, ...(groupOffsets && { groupOffsets }), recovery, warnings }
+    const warnings = [...warn({ record, offsets: own, foreign: left, mayExpire }), ...(row.warnings ?? [])]
+    // The list of split transactions begins at the recovery point, and a topic that it leaves out lacks earlier ones.
+    const split = plan.givenUp &&
+      row.splitTransactions && { splitTransactions: { ...row.splitTransactions, isComplete: false } }
+    return { ...row, ...(groupOffsets && { groupOffsets }), ...split, recovery, warnings }
   }
 }
 
@@ -158,15 +172,21 @@ function repeatsByGroup({ partitions }: AlterMirrorRow, offsets: RecoveredTopic[
   return repeats
 }
 
-/** The groups that have members here, which a failover leaves alone. */
-async function groupsInUse({ destination, clock }: Context, offsets: readonly SyncedOffset[]): Promise<Set<string>> {
+/** What a failover leaves alone: the groups that have members here, and the offsets that a local client has committed. */
+async function foreignGroups({ destination, clock }: Context, offsets: readonly SyncedOffset[]) {
   const inUse = new Set<string>()
-  const kinds = new Map(offsets.map(({ group, latest }) => [group, kindOf(latest)]))
+  /** By group and partition. */
+  const conflicts = new Map<string, number>()
   const readAll = (): Promise<void> =>
-    inWaves([...kinds], async ([group, kind]) => {
-      const found = await kind.here(destination, group)
-      if (found.kind === 'offsets' && found.hasMembers) inUse.add(group)
+    inWaves([...Map.groupBy(offsets, ({ group }) => group)], async ([group, synced]) => {
+      const found = synced[0] && (await kindOf(synced[0].latest).here(destination, group))
+      if (found?.kind !== 'offsets') return
+      if (found.hasMembers) inUse.add(group)
+      const written = new Map(synced.map(({ own }) => [placeText(own), [own.offset, own.previousOffset]]))
+      for (const here of found.offsets)
+        if (written.get(placeText(here))?.includes(here.offset) === false)
+          conflicts.set(`${group} ${placeText(here)}`, here.offset)
     })
   await withDeadline(clock, READ_MS, readAll).catch(() => {})
-  return inUse
+  return { inUse, conflicts }
 }

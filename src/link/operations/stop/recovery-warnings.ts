@@ -8,20 +8,29 @@ import { commitAt, isBeforeFirstCommit, rewindTarget } from '../../state/earlier
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { lastSkipMs } from '../../tasks/recovery/recovery-points.ts'
 import { isNewerThan, pointText } from '../../tasks/recovery/round-list.ts'
+import { NAMED_OFFSETS_MAX } from '../../tasks/recovery/uncovered-groups.ts'
 import type { RecoveryPlan, SyncedOffset } from './plan-recovery.ts'
 
 export interface RecoveredTopic {
   readonly record: MirrorRecord
   /** The offsets that the link sets. `resumesAt` is undefined for one that stays at its latest commit. */
   readonly offsets: readonly (SyncedOffset & { readonly resumesAt: number | undefined })[]
+  /** The offsets that the link leaves alone, because a client of this cluster has the group or has committed. */
+  readonly foreign: readonly (SyncedOffset & { readonly hereOffset: number })[]
   /** True if the mirror keeps records that the source has deleted, and its restored retention deletes some. */
   readonly mayExpire: boolean
 }
 
-const RISK = 'Output for records that the groups have committed may be missing, and is not produced again.'
+const riskOf = (offsets: readonly SyncedOffset[]): string =>
+  `Output for records that the groups (${groupsOf(offsets)}) have committed may be missing, and is not produced again.`
+
+const stateWarning = (group: string): string =>
+  `The state of the Kafka Streams application ${JSON.stringify(group)} does not return to its group's offsets. It can ` +
+  'count records twice. If it drops records that it has seen, their output may be missing. To rebuild its state, ' +
+  'reset it with kafka-streams-application-reset.'
 
 export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => Warning[] {
-  const { choice, heldBackBy, mirrors, stoppedBefore } = plan
+  const { choice, heldBackBy, mirrors, stoppedBefore, givenUp, rewindMaxMs } = plan
   const pointMs = choice?.pointMs ?? 0
   const cause =
     heldBackBy.length > 0
@@ -29,22 +38,51 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
       : "The source's end offsets were not read after the latest commits."
   const newer = mirrors.flatMap(each => (choice && isNewerThan(each, pointMs) ? each.mirrorTopic : []))
   const ofNewer = newer.length > 0 && `These mirrors are newer than the recovery point: ${listed(newer)}.`
+  const changelogs = mirrors.flatMap(({ sourceTopic }) => (sourceTopic.endsWith('-changelog') ? sourceTopic : []))
+  // Kafka Streams names its group and its internal topics after its application.id.
+  const stateWarnings = ({ offsets }: RecoveredTopic): string[] =>
+    [...new Set(offsets.map(({ group }) => group))]
+      .filter(group => changelogs.some(name => name.startsWith(`${group.slice(plan.groupPrefix.length)}-`)))
+      .map(stateWarning)
   return topic => {
-    if (topic.offsets.length === 0) return []
+    const ofForeign = coded('GROUPS_NOT_REWOUND', choice?.rewinds && foreignWarning(topic, pointMs))
+    if (topic.offsets.length === 0) return ofForeign
+    const exposed = topic.offsets.filter(({ latest }) => latest.sinceMs >= (givenUp?.sinceMs ?? 0))
     const uncovered = { ...topic, offsets: topic.offsets.filter(({ latest }) => latest.sinceMs >= pointMs) }
     const isRewound = choice?.rewinds && uncovered.offsets.length > 0
     const gaps = [...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
     const unrewound = coded(
       'GROUPS_NOT_REWOUND',
-      !choice?.rewinds && uncovered.offsets.length > 0 && latestWarning(plan, cause),
-      gaps.length > 0 && `${gaps.join(' ')} ${RISK}`,
+      !choice?.rewinds && uncovered.offsets.length > 0 && latestWarning(plan, cause, riskOf(uncovered.offsets)),
+      givenUp &&
+        exposed.length > 0 &&
+        `The recovery point leaves out these topics, which are more than ${durationText(rewindMaxMs)} behind (${REWIND_KEY}): ${listed(givenUp.topics)}. ${riskOf(exposed)}`,
+      gaps.length > 0 && `${gaps.join(' ')} ${riskOf(topic.offsets)}`,
       stoppedBefore &&
         topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
         `An earlier failover left out records of these topics: ${listed(stoppedBefore.topics)}. ` +
           'Groups produce such output again only if the request names those topics too.',
     )
-    return [...unrewound, ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : [])]
+    return [
+      ...ofForeign,
+      ...unrewound,
+      ...coded('STATE_NOT_REWOUND', ...stateWarnings(topic)),
+      ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : []),
+    ]
   }
+}
+
+function foreignWarning({ record, foreign }: RecoveredTopic, pointMs: number): string | undefined {
+  const resets = foreign.flatMap(({ group, own, latest, hereOffset }) => {
+    const offset = rewindTarget(own, pointMs)?.offset ?? latest.offset
+    return offset < hereOffset ? `${JSON.stringify(group)} to ${offset} in partition ${own.partition}` : []
+  })
+  if (resets.length === 0) return undefined
+  return (
+    `Some groups of '${record.mirrorTopic}' are not rewound, because a client has joined them or committed on this ` +
+    'cluster. Their output may be missing. To repeat it, stop their members, and reset them with ' +
+    `kafka-consumer-groups: ${listed(resets, NAMED_OFFSETS_MAX)}.`
+  )
 }
 
 /** The reasons for which a rewind does not restore all output. */
@@ -87,15 +125,15 @@ function rewindWarnings(
   ]
 }
 
-function latestWarning({ request, choice, rewindMs, rewindMaxMs }: RecoveryPlan, cause: string): string {
-  if (!choice) return `Groups keep their latest offsets, because there is no recovery point. ${cause} ${RISK}`
-  if (request.useLatestOffsets) return `Groups keep their latest offsets, as requested. ${cause} ${RISK}`
+function latestWarning({ request, choice, rewindMs, rewindMaxMs }: RecoveryPlan, cause: string, risk: string): string {
+  if (!choice) return `Groups keep their latest offsets, because there is no recovery point. ${cause} ${risk}`
+  if (request.useLatestOffsets) return `Groups keep their latest offsets, as requested. ${cause} ${risk}`
   const remedy = request.previews
     ? ' To rewind the groups, fail over with --use-recovery-point (use_recovery_point).'
     : ''
   return (
     `Groups keep their latest offsets, which are ${durationText(rewindMs)} newer than the recovery point. ` +
-    `The limit is ${durationText(rewindMaxMs)} (${REWIND_KEY}). ${cause} ${RISK}${remedy}`
+    `The limit is ${durationText(rewindMaxMs)} (${REWIND_KEY}). ${cause} ${risk}${remedy}`
   )
 }
 

@@ -2,6 +2,7 @@
  * The link coordinator's recovery points of one link. A round reads the source's end offsets after the groups' commits,
  * so a mirror that holds those offsets has everything that was written before the commits.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
@@ -15,9 +16,11 @@ import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { recoveryStateRecord } from '../../state/records/record-codec.ts'
 import type { RecoveryRound } from '../../state/records/recovery-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { taskErrorOf } from '../sync-task.ts'
 import { HeldOffsets, type ReportOf } from './held-offsets.ts'
-import { type RecoveryPoint, recoveryPointOf, roundsToKeep } from './round-list.ts'
+import { type RecoveryPoint, recentPointOf, recoveryPointOf, roundsToKeep } from './round-list.ts'
 import { readSourceEnds } from './source-ends.ts'
+import { isUnmirroredId, type SelectedTopics, UNLISTED, UnmirroredTopics } from './unmirrored-topics.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'destination' | 'clock' | 'coordinates'>
 
@@ -36,11 +39,20 @@ interface Round extends RecoveryRound {
   isChecked: boolean
 }
 
+interface PointsOptions {
+  readonly linkId: Uuid
+  readonly configs: () => LinkConfigs
+  readonly reportOf: ReportOf
+  readonly selectedTopics: SelectedTopics
+}
+
 interface RoundQuery {
   readonly source: SourceCluster
   readonly signal: AbortSignal
   readonly progress?: Offsets
   readonly onEnds?: (record: MirrorRecord, ends: readonly PartitionEnd[]) => void
+  /** Called if the link selects a source topic that is new. */
+  readonly onNewTopic?: () => void
 }
 
 /** What one coordinator's term knows. It begins with what is stored. */
@@ -66,17 +78,16 @@ export class RecoveryPoints {
   readonly #configs: () => LinkConfigs
   readonly #held: HeldOffsets
   readonly #reportOf: ReportOf
+  readonly #unmirrored: UnmirroredTopics
   #term: Term | undefined
 
-  constructor(
-    parts: Parts,
-    { linkId, configs, reportOf }: { linkId: Uuid; configs: () => LinkConfigs; reportOf: ReportOf },
-  ) {
+  constructor(parts: Parts, { linkId, configs, reportOf, selectedTopics }: PointsOptions) {
     this.#parts = parts
     this.#linkId = linkId
     this.#configs = configs
     this.#held = new HeldOffsets(parts, reportOf)
     this.#reportOf = reportOf
+    this.#unmirrored = new UnmirroredTopics(selectedTopics)
   }
 
   /**
@@ -92,12 +103,22 @@ export class RecoveryPoints {
     })
   }
 
-  /** The newest round that all these members hold. */
+  /** The newest round that all these members hold, and that no selected topic without a mirror has records before. */
   pointOf(mirrors: readonly MirrorRecord[]): RecoveryPoint {
-    const rounds = this.#current.rounds.filter(
+    const rounds = this.#roundsOf(mirrors)
+    return recoveryPointOf(rounds, [...mirrors, ...this.#unmirrored.membersOf(rounds)])
+  }
+
+  /** The same without the topics that hold no round from `oldestMs` on. */
+  recentPointOf(mirrors: readonly MirrorRecord[], oldestMs: number): ReturnType<typeof recentPointOf> {
+    const rounds = this.#roundsOf(mirrors)
+    return recentPointOf(rounds, [...mirrors, ...this.#unmirrored.membersOf(rounds)], oldestMs)
+  }
+
+  #roundsOf(mirrors: readonly MirrorRecord[]): Round[] {
+    return this.#current.rounds.filter(
       ({ isChecked, omitted }) => isChecked && !mirrors.some(({ topicId }) => omitted.has(topicId)),
     )
-    return recoveryPointOf(rounds, mirrors)
   }
 
   /** True if a mirror may yet reach a round. */
@@ -123,7 +144,7 @@ export class RecoveryPoints {
   /** Begins a round, which the other members will lack. Resolves to the errors of the topics that were not read. */
   async begin(
     mirrors: readonly MirrorRecord[],
-    { source, signal, progress = new Map(), onEnds }: RoundQuery,
+    { source, signal, progress = new Map(), onEnds, onNewTopic }: RoundQuery,
   ): Promise<TaskError[]> {
     const term = this.#current
     term.lastMs = Math.max(Math.floor(this.#parts.clock.nowMs()), term.lastMs + 1)
@@ -132,6 +153,7 @@ export class RecoveryPoints {
     for (const { topicId } of mirrors) omitted.delete(topicId)
     const round: Round = { timeMs: term.lastMs, lagging, omitted, ends: new Map(), progress, isChecked: false }
     term.rounds = roundsToKeep([...term.rounds, round])
+    const listing = this.#listUnmirrored(term, round, { source, signal, ...(onNewTopic && { onNewTopic }) })
     const errors = await readSourceEnds(mirrors, {
       source,
       signal,
@@ -143,12 +165,31 @@ export class RecoveryPoints {
         round.ends.set(record.topicId, { offsets, skippedMs: lastSkipMs(record) })
       },
     })
-    if (errors.length === 0) return errors
+    const unlisted = await listing
+    if (errors.length + unlisted.length === 0) return errors
     // It would blame every topic for an outage of the source.
     if (errors.length === mirrors.length && progress.size === 0)
       term.rounds = term.rounds.filter(each => each !== round)
     else term.unsaved = 'change'
-    return errors
+    return [...errors, ...unlisted]
+  }
+
+  /** Call it in the turn in which the round begins, so that a mirror that is created meanwhile counts as missing. */
+  async #listUnmirrored(term: Term, { lagging }: Round, query: RoundQuery): Promise<TaskError[]> {
+    const mirrored = new Set(this.#parts.desired.mirrorsOf(this.#linkId).map(({ sourceTopic }) => sourceTopic))
+    const listing = this.#unmirrored.read(mirrored, query)
+    if (!listing) return []
+    lagging.add(UNLISTED)
+    try {
+      const { ids, isNew } = await listing
+      for (const id of ids) lagging.add(id)
+      lagging.delete(UNLISTED)
+      if (ids.length > 0) term.unsaved = 'change'
+      if (isNew) query.onNewTopic?.()
+      return []
+    } catch (error) {
+      return [taskErrorOf(error)]
+    }
   }
 
   /** Compares the logs of these members with the rounds that they lack. Never rejects. */
@@ -158,16 +199,24 @@ export class RecoveryPoints {
     await mapAll(mirrors, record => this.#checkMirror(term, record))
     const members = new Set(this.members().map(({ topicId }) => topicId))
     this.#held.keepOnly(members)
+    // A topic that gets no mirror, because its name is taken, must not stop the progress topics for good.
+    const oldestMs = this.#parts.clock.nowMs() - this.#configs().must(REWIND_KEY)
+    const holdsProgress = (id: Uuid): boolean =>
+      !isUnmirroredId(id) ||
+      id === UNLISTED ||
+      rounds.some(({ timeMs, lagging }) => timeMs >= oldestMs && !lagging.has(id))
     for (const round of rounds) {
-      for (const topicId of round.lagging) if (!members.has(topicId)) this.#reach(term, round, topicId)
+      for (const topicId of round.lagging)
+        if (!members.has(topicId) && !isUnmirroredId(topicId)) this.#reach(term, round, topicId)
       round.isChecked = true
-      if (round.lagging.size > 0) continue
+      if (round.lagging.values().some(holdsProgress)) continue
       for (const [topicId, offsets] of round.progress) {
         if (!isDeepStrictEqual(offsets, term.progress.get(topicId))) term.unsaved = 'change'
         term.progress.set(topicId, offsets)
       }
     }
     term.rounds = roundsToKeep(term.rounds)
+    this.#unmirrored.keepOnly(term.rounds)
   }
 
   /** True if a partition of the mirror keeps records that its source has deleted, until a later round is stored. */

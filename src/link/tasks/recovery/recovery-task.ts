@@ -117,7 +117,8 @@ export class RecoveryTask {
     this.#progress = progress
     const ends = new Map<MirrorRecord, readonly PartitionEnd[]>()
     const readMs = this.#points.stamp({ hasChanged: false })
-    const query = { source, signal, progress, onEnds: ends.set.bind(ends) }
+    const onNewTopic = (): void => this.#link.task('AutoCreateMirror')?.start()
+    const query = { source, signal, progress, onEnds: ends.set.bind(ends), onNewTopic }
     this.#errors =
       members.length + topics.length === 0 ? [] : [...errors, ...(await this.#points.begin(members, query))]
     if (followsSync) await this.#lostCommits.cap(ends, { readMs, signal })

@@ -10,10 +10,32 @@ export interface RecoveryPoint {
   readonly heldBackBy: readonly string[]
 }
 
-export function recoveryPointOf(rounds: readonly RecoveryRound[], mirrors: readonly MirrorRecord[]): RecoveryPoint {
+/** A mirror, or a selected source topic that has none. */
+export type RoundMember = Pick<MirrorRecord, 'topicId' | 'mirrorTopic'>
+
+export function recoveryPointOf(rounds: readonly RecoveryRound[], mirrors: readonly RoundMember[]): RecoveryPoint {
   const index = rounds.findLastIndex(({ lagging }) => !mirrors.some(({ topicId }) => lagging.has(topicId)))
   const behind = mirrors.filter(({ topicId }) => rounds[index + 1]?.lagging.has(topicId))
-  return { timeMs: rounds[index]?.timeMs, heldBackBy: behind.map(({ mirrorTopic }) => mirrorTopic).sort() }
+  return {
+    timeMs: rounds[index]?.timeMs,
+    heldBackBy: [...new Set(behind.map(({ mirrorTopic }) => mirrorTopic))].sort(),
+  }
+}
+
+/** The recovery point of the members that hold a round from `oldestMs` on, and the names of the others. */
+export function recentPointOf(
+  rounds: readonly RecoveryRound[],
+  members: readonly RoundMember[],
+  oldestMs: number,
+): RecoveryPoint & { readonly stale: readonly string[] } {
+  const recent = rounds.filter(({ timeMs }) => timeMs >= oldestMs)
+  const { current = [], stale = [] } = Object.groupBy(members, ({ topicId }) =>
+    recent.some(({ lagging }) => !lagging.has(topicId)) ? 'current' : 'stale',
+  )
+  return {
+    ...recoveryPointOf(recent, current),
+    stale: [...new Set(stale.map(({ mirrorTopic }) => mirrorTopic))].sort(),
+  }
 }
 
 export const pointText = (pointMs: number): string => new Date(pointMs).toISOString().replace(/\.\d+Z$/, 'Z')

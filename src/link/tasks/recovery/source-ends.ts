@@ -17,10 +17,12 @@ interface SourceEndsQuery extends EndsQuery {
 /** Resolves to the errors of the topics that could not be read. The calls of all topics share their requests. */
 export async function readSourceEnds(mirrors: readonly MirrorRecord[], query: SourceEndsQuery): Promise<TaskError[]> {
   const errors = await mapAll(mirrors, record =>
-    endsOf(record, query).then(
-      ends => void query.onEnds(record, ends),
-      error => taskErrorOf(error, { topic: record.sourceTopic }),
-    ),
+    endsOf(record, query)
+      .catch(error => endsIfDeleted(record, query, error))
+      .then(
+        ends => void query.onEnds(record, ends),
+        error => taskErrorOf(error, { topic: record.sourceTopic }),
+      ),
   )
   return errors.flatMap(error => error ?? [])
 }
@@ -32,4 +34,15 @@ async function endsOf(record: MirrorRecord, query: SourceEndsQuery): Promise<rea
   const missing = query.includesUnreplicated ? missingPartitions(record, ends.length) : undefined
   if (missing !== undefined) throw new SourceError('retriable', `the mirror lacks ${missing}`)
   return ends
+}
+
+/** A deleted topic has no output that a group could have to repeat. A recreated one can have some. */
+async function endsIfDeleted(
+  { sourceTopic }: MirrorRecord,
+  { source, signal, includesUnreplicated }: SourceEndsQuery,
+  error: unknown,
+): Promise<readonly PartitionEnd[]> {
+  const isUnknown = includesUnreplicated && error instanceof SourceError && error.failure === 'unknown-topic'
+  if (isUnknown && (await source.describeTopics([sourceTopic], signal)).length === 0) return []
+  throw error
 }

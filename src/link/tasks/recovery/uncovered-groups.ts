@@ -7,7 +7,7 @@ import { commitAt } from '../../state/earlier-commits.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { pointText, recoveryPointOf } from './round-list.ts'
 
-const NAMED_OFFSETS_MAX = 100
+export const NAMED_OFFSETS_MAX = 100
 
 interface UncoveredQuery {
   readonly topics: ReadonlySet<string>

@@ -60,6 +60,17 @@ export async function autoCreateMirrors(parts: AutoCreateParts): Promise<readonl
   return [...attempts.values(), ...errors]
 }
 
+/** The source topics that auto-create should mirror, whether or not it can. It omits `mirrored`, and changes nothing. */
+export async function selectedTopics(parts: AutoCreateParts, mirrored: ReadonlySet<string>): Promise<string[]> {
+  const { source, link, signal } = parts
+  const listed = await source.describeTopics('all', signal)
+  const others = listed.filter(({ name, partitions }) => partitions.length > 0 && !mirrored.has(name))
+  if (others.length === 0) return []
+  const { wanted, errors } = chosen(parts, others, await parts.readStatus())
+  const created = others.filter(({ name }) => ownMirror(parts, link.linkId, `${link.prefix}${name}`))
+  return [...[...wanted, ...created].map(({ name }) => name), ...errors.flatMap(({ topic }) => topic ?? [])]
+}
+
 const misconfigured: TaskError = {
   code: 'MISCONFIGURATION_ERROR',
   message: 'auto.create.mirror.topics.filters has no INCLUDE filter: no topic is mirrored automatically',

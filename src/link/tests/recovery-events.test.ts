@@ -1,0 +1,160 @@
+/** Routine events on a link end no other application's protection, and lose no output without a warning. */
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
+import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { mirrorRequest } from '../fakes/engine-fixture.ts'
+import { commitAtSource } from '../fakes/groups-fixture.ts'
+import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
+
+const LIMIT = { 'consumer.offset.rewind.max.ms': '200000' }
+const AUTO_CREATE = {
+  'auto.create.mirror.topics.enable': 'true',
+  'auto.create.mirror.topics.filters':
+    '{"topicFilters":[{"name":"new-","patternType":"PREFIXED","filterType":"INCLUDE"}]}',
+}
+
+const warnings = (row: AlterMirrorRow) => textsOf(row.warnings).join('\n')
+const pointOf = (fixture: RecoveryFixture) => fixture.engine.describeLink('west').recoveryPoint
+
+/** The job processes 300 more orders, and its invoices are not mirrored. */
+async function lag(fixture: RecoveryFixture): Promise<void> {
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  await fixture.pass(65)
+  fixture.loseSource()
+}
+
+/** The job processes 300 more orders, and writes their output to a topic that the source has just got. */
+function workInto(fixture: RecoveryFixture, topic: string): void {
+  fixture.source.addTopic(topic, 1)
+  fixture.write(topic, 300)
+  commitAtSource(fixture, 'billing', { 'orders/0': fixture.write('orders', 300) })
+}
+
+test('a new topic that the link selects gets its mirror with the next sync, and holds the point until it is copied', async () => {
+  const fixture = await RecoveryFixture.start(AUTO_CREATE)
+  fixture.source.stalled.add('new-invoices')
+  workInto(fixture, 'new-invoices')
+  await fixture.pass(35)
+  ok(fixture.cluster.topicNamed('new-invoices'))
+  equal(pointOf(fixture)?.ageMs, null)
+  fixture.loseSource()
+  await fixture.failOver({}, ['orders', 'invoices', 'new-invoices'])
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a topic whose name is taken holds the point back, also after a restart', async () => {
+  for (const restarts of [false, true]) {
+    const fixture = await RecoveryFixture.start(AUTO_CREATE)
+    fixture.cluster.addTopic('new-invoices', 1)
+    workInto(fixture, 'new-invoices')
+    await fixture.pass(95)
+    ok((pointOf(fixture)?.ageMs ?? 0) >= 95_000)
+    deepEqual(pointOf(fixture)?.heldBackBy, ['new-invoices (no mirror)'])
+    fixture.loseSource()
+    if (restarts) await fixture.start()
+    await fixture.failOver()
+    equal(fixture.offsetOf(), 100)
+  }
+})
+
+test('an empty topic without a mirror holds nothing back', async () => {
+  const fixture = await RecoveryFixture.start(AUTO_CREATE)
+  fixture.cluster.addTopic('new-empty', 1)
+  fixture.source.addTopic('new-empty', 1)
+  fixture.work(50)
+  await fixture.pass(65)
+  deepEqual(pointOf(fixture)?.heldBackBy, [])
+  ok((pointOf(fixture)?.ageMs ?? Number.POSITIVE_INFINITY) <= 30_000)
+})
+
+test('a deleted source topic holds nothing back', async () => {
+  const fixture = await RecoveryFixture.start({}, ['clicks'])
+  fixture.source.topics.delete('clicks')
+  fixture.work(50)
+  await fixture.pass(65)
+  await lag(fixture)
+  const row = await fixture.failOver({}, ['orders', 'invoices', 'clicks'])
+  equal(fixture.offsetOf(), 150)
+  doesNotMatch(warnings(row), /clicks|may be missing/)
+})
+
+for (const [event, stale, happen] of [
+  [
+    'a stalled mirror',
+    'clicks',
+    (fixture: RecoveryFixture) => fixture.source.stalled.add('clicks') && fixture.write('clicks', 5),
+  ],
+  ['a recreated source topic', 'clicks', (fixture: RecoveryFixture) => fixture.source.addTopic('clicks', 1)],
+  [
+    'a taken name',
+    'new-taken \\(no mirror\\)',
+    (fixture: RecoveryFixture) => {
+      fixture.cluster.addTopic('new-taken', 1)
+      fixture.source.addTopic('new-taken', 1)
+      fixture.write('new-taken', 5)
+    },
+  ],
+] as const)
+  test(`past the limit, ${event} is given up and named, and the other topics keep their point`, async () => {
+    const fixture = await RecoveryFixture.start({ ...LIMIT, ...AUTO_CREATE }, ['clicks'])
+    happen(fixture)
+    await fixture.pass(240, 30)
+    fixture.work(50)
+    await fixture.pass(65)
+    await lag(fixture)
+    for (const validateOnly of [true, false]) {
+      const row = await fixture.failOver({ validateOnly }, ['orders', 'invoices', 'clicks'])
+      match(
+        warnings(row),
+        new RegExp(`leaves out these topics, .*: ${stale}\\. Output .* \\(billing\\) .* may be missing`),
+      )
+      equal(row.groupOffsets?.[0]?.repeatedRecords, 300)
+    }
+    equal(fixture.offsetOf(), 150)
+  })
+
+test('the age is unknown as soon as a first copy begins, and while a progress topic is paused', async () => {
+  const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'positions' }, ['positions'])
+  fixture.source.addTopic('refunds', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  deepEqual([pointOf(fixture)?.ageMs, pointOf(fixture)?.heldBackBy], [null, ['refunds']])
+  await fixture.pass(35)
+  equal(typeof pointOf(fixture)?.ageMs, 'number')
+  await fixture.engine.alterMirrors('west', 'pause', { selection: { names: ['positions'] }, validateOnly: false })
+  deepEqual([pointOf(fixture)?.ageMs, pointOf(fixture)?.heldBackBy], [null, ['positions']])
+})
+
+for (const [state, interfere] of [
+  [
+    'IN_USE',
+    (fixture: RecoveryFixture) => Object.assign(fixture.cluster.groups.get('billing') ?? {}, { hasMembers: true }),
+  ],
+  [
+    'CONFLICT',
+    (fixture: RecoveryFixture) =>
+      fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 399, metadata: '' }]),
+  ],
+] as const)
+  test(`a group that is ${state} is not rewound, so the dry run and the result name its offsets`, async () => {
+    const fixture = await RecoveryFixture.start()
+    await lag(fixture)
+    interfere(fixture)
+    for (const validateOnly of [true, false])
+      match(
+        warnings(await fixture.failOver({ validateOnly })),
+        /output may be missing.*"billing" to 100 in partition 0/,
+      )
+  })
+
+test('a Streams application is told that its state is not rewound', async () => {
+  const fixture = await RecoveryFixture.start({}, ['billing-seen-changelog', 'other-counts-changelog'])
+  await lag(fixture)
+  const row = await fixture.failOver({}, ['orders', 'invoices', 'billing-seen-changelog', 'other-counts-changelog'])
+  const ofState = row.warnings?.filter(({ code }) => code === 'STATE_NOT_REWOUND')
+  deepEqual(
+    textsOf(ofState).map(text => /application ("\w+")/.exec(text)?.[1]),
+    ['"billing"'],
+  )
+})
