@@ -188,7 +188,7 @@ function cutoverStep({ plan, lockstep }: Writing): Step {
       .filter(Boolean)
       .join(' '),
     block(lockstep(cutover + options)),
-    `When it exits with 0, **restart all clients** against ${destinationOf(plan)}. A DNS change alone can make a consumer skip records.`,
+    `When it exits with 0, **stop all clients**, then change their address to ${destinationOf(plan)}, and then start them. A client that follows a DNS change while it runs can skip or lose records.`,
     `If it times out, or you press Ctrl-C, it rolls back. To return later, stop the clients${blocksWrites ? `, run \`${lockstep(`${cutover} --unblock`)}\`` : ''} and start them against the source. Records written since the cutover stay at the destination.`,
   ]
   return { title: 'Cut over', parts }
@@ -223,7 +223,7 @@ function recoverySteps({ plan, lockstep }: Writing): Step[] {
   const act = [
     'A failover cannot be undone. If clients can still write to the source, stop them first. If the source will return in time, wait: mirroring resumes by itself.',
     block(lockstep(`${failover} --wait`)),
-    `When it exits with 0, **restart all clients** against ${destinationOf(plan)}. A DNS change alone can make a consumer skip records. Groups resume at the recovery point, and repeat later records.` +
+    `When it exits with 0, **stop all clients**, then change their address to ${destinationOf(plan)}, and then start them. A client that follows a DNS change while it runs can skip or lose records. Groups resume at the recovery point, and repeat later records.` +
       (plan.applications.streams.length > 0 ? ' Start Kafka Streams with an empty `state.dir`.' : ''),
     'Keep clients away from the old source. For a failback, see docs/disaster-recovery.md.' +
       (plan.choice.mode === 'joined' ? ' If no node can run, see docs/kill-switch.md.' : ''),
