@@ -73,11 +73,14 @@ const SCAN_READ_BYTES = 1 << 20
 const ATTEMPTS_MAX = 5
 const RETRIED_FAILURES = ['retriable', 'tcp', 'timeout', 'unknown-topic']
 const BACKOFF_MS_MAX = 2000
+/** How long a cluster is not sent the debugging replica id after it has refused it. */
+const REFUSAL_MS = 600_000
 
 /** Concurrent calls share their Metadata request and one request per leader. Rejects with SourceError. */
 export class SourcePartitions {
   readonly #options: SourcePartitionsOptions
   readonly #delay: Batcher<number, unknown>
+  #refusedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(options: SourcePartitionsOptions) {
     this.#options = options
@@ -130,8 +133,31 @@ export class SourcePartitions {
     }
   }
 
-  /** The end of every partition. A leader refuses a request that names another epoch than its own. */
-  async topicEnds(topic: string, { includesUnreplicated, signal }: EndsQuery): Promise<TopicEnds> {
+  /** The end of every partition. If the cluster refuses to report unreplicated records, the result says so. */
+  async topicEnds(topic: string, query: EndsQuery): Promise<TopicEnds> {
+    const { clock } = this.#options
+    if (!query.includesUnreplicated) return await this.#ends(topic, query)
+    const replicated = async (): Promise<TopicEnds> => ({
+      ...(await this.#ends(topic, { ...query, includesUnreplicated: false })),
+      omitsUnreplicated: true,
+    })
+    if (clock.monotonicMs() < this.#refusedUntilMs) return await replicated()
+    try {
+      return await this.#ends(topic, query)
+    } catch (error) {
+      query.signal.throwIfAborted()
+      // Only a failure before and after a successful ordinary request is a refusal, and not an outage.
+      const fallback = await replicated().catch(() => Promise.reject(error))
+      return await this.#ends(topic, query).catch(() => {
+        query.signal.throwIfAborted()
+        this.#refusedUntilMs = clock.monotonicMs() + REFUSAL_MS
+        return fallback
+      })
+    }
+  }
+
+  /** A leader refuses a request that names another epoch than its own. */
+  async #ends(topic: string, { includesUnreplicated, signal }: EndsQuery): Promise<TopicEnds> {
     const { client, describeTopic, remote } = this.#options
     const known = await describeTopic(topic, signal)
     const lookup = { timestamp: LATEST, ...(includesUnreplicated && { replicaId: DEBUGGING_REPLICA }) }

@@ -44,6 +44,8 @@ export interface TopicEnds {
   readonly topicId: Uuid
   /** Index = partition. */
   readonly ends: readonly PartitionEnd[]
+  /** The cluster has refused `includesUnreplicated`, so these are high watermarks. */
+  readonly omitsUnreplicated?: true
 }
 
 export interface EndsQuery {

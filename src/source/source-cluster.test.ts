@@ -193,3 +193,18 @@ test('a question can be given up, and closing the source fails what is under way
   await response
   await assert.rejects(source.describeCluster(), failure('retriable', /is closed/))
 })
+
+for (const [refusals, omitsUnreplicated] of [
+  [1, undefined],
+  [Number.POSITIVE_INFINITY, true],
+] as const)
+  test(`after ${refusals} refusals of replica id -2, the ends ${omitsUnreplicated ? 'are high watermarks' : 'are complete'}`, async t => {
+    const { kafka, source, until } = await startBench(t)
+    kafka.addTopic('orders', [1])
+    kafka.debuggingRefusals = refusals
+    const read = () => during(until, source.topicEnds('orders', { includesUnreplicated: true, signal: t.signal }))
+    assert.equal((await read()).omitsUnreplicated, omitsUnreplicated)
+    kafka.requests.length = 0
+    assert.equal((await read()).ends.length, 1)
+    assert.equal(kafka.requests.filter(request => request.startsWith('ListOffsets')).length, 1)
+  })

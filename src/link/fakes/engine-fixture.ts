@@ -85,7 +85,7 @@ export const mirrorRequest = (sourceTopicName: string, configs: Record<string, s
 export function batchAt(
   baseOffset: number,
   count: number,
-  more: { epoch?: number; producerId?: bigint; transactional?: boolean } = {},
+  more: { epoch?: number; producerId?: bigint; transactional?: boolean; timeMs?: number } = {},
 ): Buffer {
   return buildBatch({
     baseOffset,
@@ -94,7 +94,7 @@ export function batchAt(
     transactional: more.transactional ?? false,
     records: Array.from({ length: count }, (_, offsetDelta) => ({
       offsetDelta,
-      timestamp: 1000n,
+      timestamp: BigInt(more.timeMs ?? 1000),
       key: Buffer.from(`key-${baseOffset + offsetDelta}`),
       value: Buffer.from('value'),
     })),

@@ -13,6 +13,7 @@ export class FakeSourceAdmin implements SourceAdmin {
   staleAcls: readonly AclBinding[] | undefined
   /** The offsets that each leader has above its high watermark. */
   unreplicated = 0
+  hidesUnreplicated = false
   /** By producer id, the timestamp of its last record. */
   readonly producers = new Map<bigint, number>()
   users: string[] = []

@@ -215,7 +215,11 @@ export class FakeSource implements SourceClusterFactory {
           return { offset: highWatermark + (includesUnreplicated ? this.admin.unreplicated : 0), leaderEpoch }
         })
         this.afterListOffsets()
-        return { topicId: topic.topicId, ends }
+        return {
+          topicId: topic.topicId,
+          ends,
+          ...(this.admin.hidesUnreplicated && { omitsUnreplicated: true as const }),
+        }
       },
       readBatches: async (topic, partition, { offset, replica, isolation }) => {
         this.#beforeRequest()

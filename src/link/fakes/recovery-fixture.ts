@@ -29,7 +29,9 @@ export class RecoveryFixture extends EngineFixture {
 
   write(topic: string, count: number, more?: Parameters<typeof batchAt>[2]): number {
     const partition = this.partition(topic)
-    partition.append(batchAt(partition.highWatermark, count, { epoch: partition.leaderEpoch, ...more }))
+    partition.append(
+      batchAt(partition.highWatermark, count, { epoch: partition.leaderEpoch, timeMs: this.clock.nowMs(), ...more }),
+    )
     return partition.highWatermark
   }
 

@@ -6,7 +6,13 @@
 import type { DatedCommit, WrittenOffset } from './records/group-offsets-record.ts'
 
 /** Stands for the time before a group's first commit in a partition. A failover raises it to the log start offset. */
-export const NO_COMMIT: DatedCommit = { offset: 0, metadata: '', sinceMs: 0 }
+const NO_COMMIT: DatedCommit = { offset: 0, metadata: '', sinceMs: 0 }
+
+/** The same if the records below `offset` were older than the rewind limit. Earlier releases take it for a commit. */
+export const noCommitFrom = (offset: number): DatedCommit =>
+  offset > 0 ? { offset, metadata: '', sinceMs: 1 } : NO_COMMIT
+
+export const isBounded = (commit: DatedCommit | undefined): boolean => commit?.sinceMs === 1
 
 /** A commit that an earlier release has stored has no time either. At offset 0, it has the same effect. */
 export const isBeforeFirstCommit = (commit: DatedCommit | undefined): boolean =>

@@ -158,3 +158,61 @@ test('a Streams application is told that its state is not rewound', async () => 
     ['"billing"'],
   )
 })
+
+test('a group that began at the latest offset of a quiet partition does not return to its old records', async () => {
+  const fixture = await RecoveryFixture.start({}, ['quiet'])
+  fixture.write('quiet', 500, { timeMs: fixture.clock.nowMs() - 3 * 86_400_000 })
+  await fixture.pass(35)
+  commitAtSource(fixture, 'late', { 'quiet/0': 501 })
+  fixture.write('quiet', 1)
+  await lag(fixture)
+  const selection = { names: ['orders', 'invoices', 'quiet'] }
+  const rows = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
+  equal(fixture.offsetOf('late', 'quiet'), 500)
+  match(rows.map(warnings).join(), /skip the records that were older than .*: late\./)
+})
+
+for (const [state, waitS, resumed] of [
+  ['Ongoing', 45, 400],
+  ['PrepareCommit', 125, 100],
+  [undefined, 45, 100],
+  [undefined, 125, 400],
+] as const)
+  test(`${waitS} s after its last commit, a job resumes at ${resumed} beside a transaction in the state ${state}`, async () => {
+    const fixture = await RecoveryFixture.start({}, ['audit'])
+    fixture.write('audit', 5, { producerId: 9n, transactional: true })
+    Object.assign(fixture.partition('audit'), { openSince: 0, transaction: { state } })
+    fixture.write('audit', 5)
+    fixture.work(300)
+    await fixture.pass(waitS)
+    fixture.loseSource()
+    await fixture.failOver({}, ['orders', 'invoices', 'audit'])
+    equal(fixture.offsetOf(), resumed)
+  })
+
+for (const [hasOthers, resumed] of [
+  [false, 400],
+  [true, 100],
+] as const)
+  test(`a mirror that ends before an idle transaction ${hasOthers ? 'lacks the records behind it' : 'lacks nothing'}`, async () => {
+    const fixture = await RecoveryFixture.start({}, ['audit'])
+    fixture.source.stalled.add('audit')
+    fixture.write('audit', 5, { producerId: 9n, transactional: true })
+    Object.assign(fixture.partition('audit'), { openSince: 0, transaction: { state: 'Ongoing' } })
+    if (hasOthers) fixture.write('audit', 5)
+    fixture.work(300)
+    await fixture.pass(45)
+    fixture.loseSource()
+    await fixture.failOver({}, ['orders', 'invoices', 'audit'])
+    equal(fixture.offsetOf(), resumed)
+  })
+
+test('a source that reports only its high watermarks still has recovery points, with a warning', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.admin.hidesUnreplicated = true
+  fixture.work(50)
+  await fixture.pass(35)
+  await lag(fixture)
+  match(warnings(await fixture.failOver()), /acknowledged with acks=1 may be missing/)
+  equal(fixture.offsetOf(), 150)
+})

@@ -54,6 +54,8 @@ export class FakeKafka implements FetchableCluster {
   /** Brokers that report Lockstep's default retention for every topic, with their documentation of it. */
   readonly lockstepNodes = new Map<number, string>()
   fetchVersionMax = 18
+  /** How many more ListOffsets requests with the debugging replica id are refused. */
+  debuggingRefusals = 0
   onFetch: FetchHook | undefined
   readonly sessions = new FakeSessions()
   /** Above 0: Fetch answers are empty and throttled by this, as under a quota. */
@@ -212,6 +214,8 @@ export class FakeKafka implements FetchableCluster {
       partitions: partitions.map(({ partitionIndex, timestamp }) => {
         const found = this.partition(name, partitionIndex, brokerId)
         if (typeof found === 'number') return { partitionIndex, errorCode: found }
+        if (request.replicaId === -2 && this.debuggingRefusals-- > 0)
+          return { partitionIndex, errorCode: ErrorCode.INVALID_REQUEST }
         if (timestamp === -4n)
           return { partitionIndex, errorCode: 0, offset: BigInt(found.localLogStart ?? found.logStart) }
         if (timestamp === -1n && request.isolationLevel === 1 && found.transactional)

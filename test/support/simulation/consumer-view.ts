@@ -59,3 +59,6 @@ export function latestRecords(batches: readonly StoredBatch[], endOffset: number
   const visible = batches.filter(batch => batch.header.lastOffset < endOffset && !hidden.has(batch))
   return new Map(visible.flatMap(dataRecordsOf).map(record => [String(record.key), record]))
 }
+
+/** The transactions of these producers hold no output of a group while they are open. Those of the others may. */
+export const isUnrelated = (producerId: bigint): boolean => producerId % 2n === 0n

@@ -8,7 +8,7 @@ import type { AlterMirrorRow } from '../../../src/link/api/engine-api.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
-import { openTransactionsOf } from './consumer-view.ts'
+import { isUnrelated, openTransactionsOf } from './consumer-view.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf, progressTopic } from './link-names.ts'
 import type { CommitModel } from './source-model.ts'
@@ -95,7 +95,13 @@ function hasOutput(fixture: SimulationFixture, record: MirrorRecord, { ends }: C
     const stopOffset = record.stopPoints[partition]?.stopOffset ?? 0
     const mirrored = fixture.logsOf(record)[partition]?.batches.filter(({ header }) => header.baseOffset < stopOffset)
     if (sourceLog.hasReplaced(mirrored ?? [], end.offset)) return false
-    const [aborted] = openTransactionsOf(mirrored ?? [])
-    return Math.min(stopOffset, aborted?.firstOffset ?? stopOffset) >= end.offset
+    const aborted = openTransactionsOf(mirrored ?? []).find(({ producerId }) => !isUnrelated(producerId))
+    const earlier = sourceLog.batches.filter(({ header }) => header.baseOffset < end.offset)
+    const idle = openTransactionsOf(earlier).filter(({ producerId }) => isUnrelated(producerId))
+    const isIdle = ({ header }: (typeof earlier)[number]) =>
+      idle.some(({ producerId, firstOffset }) => header.producerId === producerId && header.baseOffset >= firstOffset)
+    const outputEnd =
+      earlier.slice(earlier.findLastIndex(batch => !isIdle(batch)) + 1)[0]?.header.baseOffset ?? end.offset
+    return Math.min(stopOffset, aborted?.firstOffset ?? stopOffset) >= outputEnd
   })
 }

@@ -1,4 +1,5 @@
 /** The simulated source as one process of ours sees it: questions and fetches that take time and may get no answer. */
+
 import { sleep } from '../../../src/core/clock.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import {
@@ -13,7 +14,7 @@ import {
   type SourceTopicConfig,
 } from '../../../src/link/ports/index.ts'
 import { ErrorCode } from '../../../src/protocol/errors.ts'
-import { openTransactionsOf } from './consumer-view.ts'
+import { isUnrelated, openTransactionsOf } from './consumer-view.ts'
 import { type NetworkFaults, SimulatedFetch } from './simulated-fetch.ts'
 import type { SimulatedProcess } from './simulated-process.ts'
 import type { SourceLog } from './source-log.ts'
@@ -116,6 +117,7 @@ class SimulatedSourceCluster implements SourceCluster {
         producerId,
         startOffset,
         transactionalId: undefined,
+        state: isUnrelated(producerId) ? 'Ongoing' : 'PrepareCommit',
       })),
     )
     return { transactions }
@@ -227,6 +229,10 @@ class SimulatedSourceCluster implements SourceCluster {
       partitions.map(partition => {
         const log = this.#log(topic, partition)
         if (query.spec === 'earliest') return [partition, log.logStartOffset]
+        const { spec } = query
+        const found =
+          typeof spec === 'object' && log.batches.find(({ header }) => header.maxTimestamp >= spec.timestampMs)
+        if (found) return [partition, Math.max(log.logStartOffset, found.header.baseOffset)]
         return [partition, query.isolation === 'read_committed' ? log.lastStableOffset : log.highWatermark]
       }),
     )

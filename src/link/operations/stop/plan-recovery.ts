@@ -36,6 +36,8 @@ export interface RecoveryPlan {
   /** How much newer than the recovery point the latest commit is. */
   readonly rewindMs: number
   readonly rewindMaxMs: number
+  /** The source has reported only its high watermarks for the recovery point. */
+  readonly omitsUnreplicated: boolean
   readonly groupPrefix: string
   /** The topics of earlier failovers that would make the recovery point older, if there are any. */
   readonly stoppedBefore: { readonly topics: readonly string[]; readonly pointMs: number } | undefined
@@ -107,6 +109,7 @@ export async function planRecovery(
     choice,
     heldBackBy,
     givenUp,
+    omitsUnreplicated: points.omitsUnreplicated(pointMs ?? 0),
     groupPrefix: groupPrefixOf(configs),
     rewindMs,
     rewindMaxMs,

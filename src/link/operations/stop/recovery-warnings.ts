@@ -4,7 +4,7 @@ import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import { REWIND_KEY } from '../../config/recovery-configs.ts'
-import { commitAt, isBeforeFirstCommit, rewindTarget } from '../../state/earlier-commits.ts'
+import { commitAt, isBeforeFirstCommit, isBounded, rewindTarget } from '../../state/earlier-commits.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { lastSkipMs } from '../../tasks/recovery/recovery-points.ts'
 import { isNewerThan, pointText } from '../../tasks/recovery/round-list.ts'
@@ -58,6 +58,8 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
         exposed.length > 0 &&
         `The recovery point leaves out these topics, which are more than ${durationText(rewindMaxMs)} behind (${REWIND_KEY}): ${listed(givenUp.topics)}. ${riskOf(exposed)}`,
       gaps.length > 0 && `${gaps.join(' ')} ${riskOf(topic.offsets)}`,
+      choice?.rewinds && boundedWarning(topic, pointMs),
+      choice && plan.omitsUnreplicated && UNREPLICATED,
       stoppedBefore &&
         topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
         `An earlier failover left out records of these topics: ${listed(stoppedBefore.topics)}. ` +
@@ -70,6 +72,18 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
       ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : []),
     ]
   }
+}
+
+const UNREPLICATED =
+  'The source does not report unreplicated records, so output that was acknowledged with acks=1 may be missing.'
+
+function boundedWarning({ offsets }: RecoveredTopic, pointMs: number): string | undefined {
+  const groups = groupsOf(offsets.filter(({ own }) => isBounded(rewindTarget(own, pointMs))))
+  if (groups === '') return undefined
+  return (
+    `These groups had no commit at the recovery point, and skip the records that were older than ${REWIND_KEY}: ` +
+    `${groups}. If one of them began with those records, their output may be missing. Reset it before you start it.`
+  )
 }
 
 function foreignWarning({ record, foreign }: RecoveredTopic, pointMs: number): string | undefined {

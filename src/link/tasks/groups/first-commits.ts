@@ -1,9 +1,12 @@
 /**
- * Notices a group's first commit in a partition. A failover to an earlier recovery point returns such a group to the log
- * start offset. That needs proof that it had no commit, or an established group could repeat days of work.
+ * Notices a group's first commit in a partition. A failover to an earlier recovery point returns such a group to the
+ * first record within the rewind limit. That needs proof that it had no commit, or an established group could repeat days of work.
  */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { isRepartitionTopic } from '../../../core/repartition-topics.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
-import type { SourceGroupOffsets } from '../../ports/index.ts'
+import type { GroupOffset, OffsetSpec, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
 import { placeText } from './plan-group.ts'
 
 export interface GroupsRead extends SourceGroupOffsets {
@@ -13,29 +16,72 @@ export interface GroupsRead extends SourceGroupOffsets {
   readonly timeMs: number
 }
 
+export interface Absence {
+  /** The last read without a commit. */
+  readonly absentMs: number
+  /** The first record that was within the rewind limit then, or 0 if the source had no older one. */
+  readonly boundOffset: number
+}
+
+interface Found extends Absence {
+  readonly commit: GroupOffset
+  boundOffset: number
+}
+
 export class FirstCommits {
   #last: GroupsRead | undefined
-  /** By source group and place: the last read without a commit there. */
-  readonly #absentMs = new Map<string, Map<string, number>>()
+  /** By source group and place. */
+  readonly #found = new Map<string, Map<string, Found>>()
+  #unbounded: Found[] = []
 
   /** Takes every read of a sync. A promote or a failover writes only some topics, so a finding outlasts its read. */
   observe(read: GroupsRead): void {
     const last = this.#last
     this.#last = read
-    for (const group of this.#absentMs.keys()) if (!read.offsets.has(group)) this.#absentMs.delete(group)
+    for (const group of this.#found.keys()) if (!read.offsets.has(group)) this.#found.delete(group)
     if (!last) return
     for (const [group, offsets] of read.offsets) {
       const before = last.offsets.get(group) ?? (hasNoOffsets(last, group) ? [] : undefined)
       if (!before) continue
       const known = new Set(before.map(placeText))
-      for (const place of offsets.map(placeText).filter(each => !known.has(each)))
-        this.#absentMs.set(group, (this.#absentMs.get(group) ?? new Map<string, number>()).set(place, last.timeMs))
+      for (const commit of offsets.filter(each => !known.has(placeText(each)))) {
+        const found = { commit, absentMs: last.timeMs, boundOffset: 0 }
+        this.#found.set(group, (this.#found.get(group) ?? new Map<string, Found>()).set(placeText(commit), found))
+        this.#unbounded.push(found)
+      }
     }
   }
 
-  /** When the group was last seen without a commit in this partition of the source. */
-  absentMs(group: string, place: { readonly topic: string; readonly partition: number }): number | undefined {
-    return this.#absentMs.get(group)?.get(placeText(place))
+  /**
+   * Searches the source for the new findings, because a failover cannot. Without a result, the group may return to the log
+   * start offset. Kafka Streams dates repartitioned records by event time, and deletes them once they are processed.
+   */
+  async bound(
+    source: SourceCluster,
+    {
+      rewindMaxMs,
+      isMirrored,
+      signal,
+    }: { rewindMaxMs: number; isMirrored(topic: string): boolean; signal: AbortSignal },
+  ): Promise<void> {
+    const due = this.#unbounded
+      .splice(0)
+      .filter(({ commit }) => rewindMaxMs > 0 && isMirrored(commit.topic) && !isRepartitionTopic(commit.topic))
+    await mapAll(due, async found => {
+      const { topic, partition, offset } = found.commit
+      const offsetAt = async (spec: OffsetSpec) =>
+        (await source.listOffsets(topic, [partition], { spec, isolation: 'read_uncommitted', signal })).get(partition)
+      const timestampMs = BigInt(Math.max(0, Math.floor(found.absentMs - rewindMaxMs)))
+      const [first = 0, recent = 0] = await Promise.all([offsetAt('earliest'), offsetAt({ timestampMs })]).catch(
+        () => [],
+      )
+      if (recent > first) found.boundOffset = Math.min(recent, offset)
+    })
+  }
+
+  /** Undefined unless the group was seen without a commit in this partition of the source. */
+  absence(group: string, place: { readonly topic: string; readonly partition: number }): Absence | undefined {
+    return this.#found.get(group)?.get(placeText(place))
   }
 }
 

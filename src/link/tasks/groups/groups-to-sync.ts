@@ -78,7 +78,11 @@ export async function groupsToSync(
 
   onOffsets?.(found.offsets)
   const used = Map.groupBy([...found.offsets.values()].flat(), ({ topic }) => topic)
-  const confirmed = used.size + knownGroups.length > 0 ? await of.confirmed() : { names: new Set(), errors: [] }
+  const isMirrored = (name: string): boolean => of.topics.some(({ remoteTopic }) => remoteTopic === name)
+  const [confirmed] = await Promise.all([
+    used.size + knownGroups.length > 0 ? of.confirmed() : { names: new Set(), errors: [] },
+    firstCommits?.bound(source, { rewindMaxMs: parts.states.points.kept.rewindMaxMs, isMirrored, signal }),
+  ])
   const topics = of.topics.filter(({ topic }) => confirmed.names.has(topic))
   const { logs, failed } = await logsOf(parts.destination, { ...of, topics }, topic => used.get(topic.remoteTopic))
   const byRemoteName = new Map(topics.map(topic => [topic.remoteTopic, topic]))
@@ -162,12 +166,12 @@ function toSync(
     if (!found) continue
     const log = of.logs.get(found.topic)?.get(partition)
     const here = { topic: found.topic, partition, offset, metadata }
-    const absentMs = of.firstCommits?.absentMs(sourceGroup, { topic: remoteTopic, partition })
+    const absence = of.firstCommits?.absence(sourceGroup, { topic: remoteTopic, partition })
     const commit = {
       ...of.read,
       offset,
       metadata,
-      ...(absentMs !== undefined && { absentMs }),
+      ...(absence && { absentMs: absence.absentMs, boundOffset: absence.boundOffset }),
       ...(leaderEpoch >= 0 && { leaderEpoch }),
     }
     if (log) wanted.push({ ...clampedOffset(here, log), commit, mayBePeers: isPeers && leaderEpoch < 0 })

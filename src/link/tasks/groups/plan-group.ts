@@ -1,6 +1,6 @@
 /** Pure decisions of the offset sync: which offsets of a group the link writes, and which belong to a local client. */
 import type { GroupOffset, MirrorLogState } from '../../ports/index.ts'
-import { commitsOf, commitsToKeep, NO_COMMIT } from '../../state/earlier-commits.ts'
+import { commitsOf, commitsToKeep, noCommitFrom } from '../../state/earlier-commits.ts'
 import type { DatedCommit, StoredCommit, WrittenOffset } from '../../state/records/group-offsets-record.ts'
 
 /** A group's commit for one partition, as read from the source. */
@@ -9,6 +9,8 @@ export interface SourceCommit extends StoredCommit {
   readonly sequence: number
   /** When the group was last seen without a commit in this partition. */
   readonly absentMs?: number
+  /** The lowest offset to which a failover returns it from that state. */
+  readonly boundOffset?: number
   /** Of the last consumed record, if the consumer has committed it. */
   readonly leaderEpoch?: number
 }
@@ -113,7 +115,12 @@ export function recordOf(
     if (before?.offset === offset && (!source || isStored(source, before.source))) continue
     const previousOffset = present.get(key) ?? -1
     const partitions = Math.max(offsets.length, written.length)
-    const commits = source && withEarlier({ ...source, absentMs: commit.absentMs }, before, { ...kept, partitions })
+    const commits =
+      source &&
+      withEarlier({ ...source, absentMs: commit.absentMs, boundOffset: commit.boundOffset }, before, {
+        ...kept,
+        partitions,
+      })
     next.set(key, { ...before, topic, partition, offset, previousOffset, ...commits })
     changed = true
   }
@@ -121,13 +128,13 @@ export function recordOf(
 }
 
 function withEarlier(
-  { absentMs, ...source }: StoredCommit & { readonly absentMs: number | undefined },
+  { absentMs, boundOffset = 0, ...source }: StoredCommit & Record<'absentMs' | 'boundOffset', number | undefined>,
   before: WrittenOffset | undefined,
   { roundsMs, rewindMaxMs, partitions }: KeptRounds & { readonly partitions: number },
 ): Pick<WrittenOffset, 'source' | 'earlier'> {
   const isUnchanged = before?.source?.offset === source.offset
   const sinceMs = isUnchanged ? before.source.sinceMs : source.sinceMs
-  let commits: readonly DatedCommit[] = absentMs === undefined ? [] : [NO_COMMIT]
+  let commits: readonly DatedCommit[] = absentMs === undefined ? [] : [noCommitFrom(boundOffset)]
   if (before?.source) commits = commitsOf(before).slice(0, isUnchanged ? -1 : undefined)
   // A commit that the link has not confirmed for long says nothing about later rounds, and could rewind a group by days.
   const confirmedMs = before?.source ? before.source.timeMs + STORED_TIME_PERIOD_MS : (absentMs ?? 0)

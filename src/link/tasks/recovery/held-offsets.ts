@@ -1,9 +1,10 @@
 /** Finds out whether a mirror would keep everything below some offsets of its source, if it were failed over now. */
+
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
-import type { ReadableLog } from '../../ports/index.ts'
+import type { OpenTransaction, ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { holdsMirrorLog } from '../../state/records/mirror-topic-state.ts'
 import type { EngineParts } from '../engine-parts.ts'
@@ -25,6 +26,10 @@ const NOTHING: PartitionEnd = { offset: 0, leaderEpoch: -1 }
 const reaches = (held: PartitionEnd, end: PartitionEnd): boolean =>
   end.offset === 0 || (end.offset <= held.offset && end.leaderEpoch <= held.leaderEpoch)
 
+/** A stop aborts the open transactions, which then look complete. */
+const isReadable = ({ stopping, state, restore }: MirrorRecord): boolean =>
+  !stopping && holdsMirrorLog(state) && !restore
+
 export class HeldOffsets {
   readonly #parts: Parts
   readonly #reportOf: ReportOf
@@ -45,8 +50,7 @@ export class HeldOffsets {
 
   /** Reads the logs that are not known to hold all of these ends. Never rejects. */
   async refresh(record: MirrorRecord, wanted: readonly (readonly PartitionEnd[])[]): Promise<void> {
-    // A stop aborts the open transactions, which then look complete.
-    if (record.stopping || !holdsMirrorLog(record.state) || record.restore) return
+    if (!isReadable(record)) return
     const known = this.#known.get(record) ?? []
     this.#known.set(record, known)
     await mapAll([...record.startOffsets.keys()], async partition => {
@@ -62,6 +66,33 @@ export class HeldOffsets {
       if (leaderEpoch > before.leaderEpoch || (leaderEpoch === before.leaderEpoch && offset > before.offset))
         known[partition] = { offset, leaderEpoch }
     })
+  }
+
+  /** The partitions that are not known to hold their ends. Undefined if one of them cannot reach its end at present. */
+  lacking(record: MirrorRecord, ends: readonly PartitionEnd[]): number[] | undefined {
+    const partitions = [...ends.entries()].filter(([partition, end]) => !reaches(this.#heldIn(record, partition), end))
+    const isValid = ([partition, end]: [number, PartitionEnd]): boolean =>
+      end.leaderEpoch <= this.#validatedEpoch(record, partition) &&
+      !record.failures.some(failure => failure.partition === partition)
+    return isReadable(record) && partitions.every(isValid) ? partitions.map(([partition]) => partition) : undefined
+  }
+
+  /** The end of what a failover would keep of the partition, and the transactions that it would abort. */
+  async durableEnd(
+    { topicId }: MirrorRecord,
+    partition: number,
+  ): Promise<{ offset: number; open: readonly OpenTransaction[] }> {
+    const { destination } = this.#parts
+    const own = destination.replication ? undefined : await destination.openNodeLog(topicId, partition)
+    const log = own ?? (await destination.openLog(topicId, partition))
+    const { highWatermark, logEndOffset } = log.state()
+    // A marker above the high watermark has ended its transaction in the log, but may be lost.
+    const end = {
+      offset: highWatermark === logEndOffset ? highWatermark : stableEnd(log),
+      open: log.openTransactions(),
+    }
+    await own?.flush()
+    return end
   }
 
   keepOnly(topicIds: ReadonlySet<Uuid>): void {

@@ -18,6 +18,7 @@ import type { RecoveryRound } from '../../state/records/recovery-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import { HeldOffsets, type ReportOf } from './held-offsets.ts'
+import { IdleTransactions } from './idle-transactions.ts'
 import { type RecoveryPoint, recentPointOf, recoveryPointOf, roundsToKeep } from './round-list.ts'
 import { readSourceEnds } from './source-ends.ts'
 import { isUnmirroredId, type SelectedTopics, UNLISTED, UnmirroredTopics } from './unmirrored-topics.ts'
@@ -79,13 +80,16 @@ export class RecoveryPoints {
   readonly #held: HeldOffsets
   readonly #reportOf: ReportOf
   readonly #unmirrored: UnmirroredTopics
+  readonly #idle: IdleTransactions
   #term: Term | undefined
+  #refusedMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: Parts, { linkId, configs, reportOf, selectedTopics }: PointsOptions) {
     this.#parts = parts
     this.#linkId = linkId
     this.#configs = configs
     this.#held = new HeldOffsets(parts, reportOf)
+    this.#idle = new IdleTransactions(this.#held, parts.clock)
     this.#reportOf = reportOf
     this.#unmirrored = new UnmirroredTopics(selectedTopics)
   }
@@ -119,6 +123,11 @@ export class RecoveryPoints {
     return this.#current.rounds.filter(
       ({ isChecked, omitted }) => isChecked && !mirrors.some(({ topicId }) => omitted.has(topicId)),
     )
+  }
+
+  /** True if the source has reported only its high watermarks for this round, or for a later one. */
+  omitsUnreplicated(pointMs: number): boolean {
+    return this.#refusedMs >= pointMs
   }
 
   /** True if a mirror may yet reach a round. */
@@ -159,6 +168,9 @@ export class RecoveryPoints {
       signal,
       // A record that was acknowledged with acks=1 can lie above the high watermark.
       includesUnreplicated: true,
+      onRefusal: () => {
+        this.#refusedMs = round.timeMs
+      },
       onEnds: (record, offsets) => {
         onEnds?.(record, offsets)
         if (!this.#held.holds(record, offsets)) term.unsaved = 'change'
@@ -217,6 +229,25 @@ export class RecoveryPoints {
     }
     term.rounds = roundsToKeep(term.rounds)
     this.#unmirrored.keepOnly(term.rounds)
+  }
+
+  /** Lets these members pass the rounds of which they lack only transactions that were not being committed. */
+  async passIdleTransactions(
+    mirrors: readonly MirrorRecord[],
+    query: Pick<RoundQuery, 'source' | 'signal'>,
+  ): Promise<void> {
+    const term = this.#current
+    await mapAll(mirrors, async record => {
+      const { topicId, linkId, mirrorTopic } = record
+      const pending = term.rounds.flatMap(round => {
+        const { offsets, skippedMs } = round.ends.get(topicId) ?? {}
+        return offsets && round.isChecked && skippedMs === lastSkipMs(record)
+          ? { round, timeMs: round.timeMs, ends: offsets }
+          : []
+      })
+      const passed = await this.#idle.newestPassed(record, pending, query).catch(() => undefined)
+      if (passed && this.#parts.desired.mirror(linkId, mirrorTopic) === record) this.#reach(term, passed.round, topicId)
+    })
   }
 
   /** True if a partition of the mirror keeps records that its source has deleted, until a later round is stored. */

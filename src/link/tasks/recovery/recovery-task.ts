@@ -72,11 +72,16 @@ export class RecoveryTask {
   }
 
   readonly work = async (signal: AbortSignal): Promise<readonly TaskError[]> => {
-    const { configs, health } = this.#link
-    if (health.state === 'ACTIVE' && !configs.must('cluster.link.paused'))
+    const { configs, health, source } = this.#link
+    if (health.state === 'ACTIVE' && !configs.must('cluster.link.paused')) {
       await this.#bounded(signal, stop => this.#beginIfDue(stop)).catch(error => {
         this.#errors = [taskErrorOf(error)]
       })
+      const pass = (stop: AbortSignal) =>
+        this.#points.passIdleTransactions(this.#points.members(), { source, signal: stop })
+      // The mirrors wait for the markers instead.
+      if (this.#points.isPending) await this.#bounded(signal, pass).catch(() => {})
+    }
     try {
       await this.#bounded(signal, () => this.#points.check(this.#points.members()))
     } finally {

@@ -12,6 +12,8 @@ interface SourceEndsQuery extends EndsQuery {
   readonly source: SourceCluster
   /** Called for each topic as soon as it is read, so that a slow one holds up no other. Index = partition. */
   readonly onEnds: (record: MirrorRecord, ends: readonly PartitionEnd[]) => void
+  /** Called if the source reports only its high watermarks. */
+  readonly onRefusal?: () => void
 }
 
 /** Resolves to the errors of the topics that could not be read. The calls of all topics share their requests. */
@@ -28,7 +30,8 @@ export async function readSourceEnds(mirrors: readonly MirrorRecord[], query: So
 }
 
 async function endsOf(record: MirrorRecord, query: SourceEndsQuery): Promise<readonly PartitionEnd[]> {
-  const { topicId, ends } = await query.source.topicEnds(record.sourceTopic, query)
+  const { topicId, ends, omitsUnreplicated } = await query.source.topicEnds(record.sourceTopic, query)
+  if (omitsUnreplicated) query.onRefusal?.()
   if (!isSameTopicId(topicId, record.sourceTopicId) || ends.length < record.startOffsets.length)
     throw new SourceError('unknown-topic', 'the source topic was deleted or recreated')
   const missing = query.includesUnreplicated ? missingPartitions(record, ends.length) : undefined

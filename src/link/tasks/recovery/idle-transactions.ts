@@ -1,0 +1,97 @@
+/**
+ * Finds the rounds that a mirror lacks only because of transactions that were not being committed. A group's commit
+ * becomes visible only once its transaction is being committed, so such a transaction has no output of the round's commits.
+ */
+import { mapAll } from '../../../core/bounded-work.ts'
+import type { Clock } from '../../../core/clock.ts'
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+import { isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import type { SourceCluster, SourceTransaction } from '../../ports/index.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import type { HeldOffsets } from './held-offsets.ts'
+
+interface PendingRound {
+  readonly timeMs: number
+  readonly ends: readonly PartitionEnd[]
+}
+
+interface Query {
+  readonly source: SourceCluster
+  readonly signal: AbortSignal
+}
+
+/** Most transactions end sooner, and need no request. */
+const ROUND_AGE_MS_MIN = 1000
+const PERIOD_MS = 10_000
+/**
+ * The link may not see a transaction's state, and a hanging one has none. A commit writes its markers within this time,
+ * even if its coordinator moves.
+ */
+const COMMIT_MS_MAX = 60_000
+const READ_BYTES = 1 << 20
+
+export class IdleTransactions {
+  readonly #held: HeldOffsets
+  readonly #clock: Clock
+  readonly #checkedMs = new WeakMap<MirrorRecord, number>()
+
+  constructor(held: HeldOffsets, clock: Clock) {
+    this.#held = held
+    this.#clock = clock
+  }
+
+  /** `rounds` are the oldest first. Rejects if a cluster cannot be read. */
+  async newestPassed<Round extends PendingRound>(
+    record: MirrorRecord,
+    rounds: readonly Round[],
+    query: Query,
+  ): Promise<Round | undefined> {
+    const nowMs = this.#clock.nowMs()
+    const olderThan = (ageMs: number) => rounds.findLast(({ timeMs }) => nowMs - timeMs >= ageMs)
+    const newest = olderThan(ROUND_AGE_MS_MIN)
+    const partitions = newest && this.#held.lacking(record, newest.ends)
+    if (!partitions?.length || nowMs - (this.#checkedMs.get(record) ?? 0) < PERIOD_MS) return undefined
+    this.#checkedMs.set(record, nowMs)
+    const read = async () =>
+      (await query.source.openTransactions(record.sourceTopic, partitions, query.signal)).transactions
+    const first = (await read()).filter(({ state = 'Ongoing' }) => state === 'Ongoing')
+    const round = first.every(({ state }) => state !== undefined) ? newest : olderThan(COMMIT_MS_MAX)
+    const lacking = round && this.#held.lacking(record, round.ends)
+    if (!round || !lacking?.every(partition => first.some(open => open.partition === partition))) return undefined
+    // The state may have been that of the producer's next transaction, unless this one is still open afterwards.
+    const second = await read()
+    const idle = first.filter(one =>
+      second.some(
+        ({ partition, producerId, startOffset }) =>
+          partition === one.partition && producerId === one.producerId && startOffset === one.startOffset,
+      ),
+    )
+    const results = await mapAll(lacking, partition => {
+      const transactions = idle.filter(open => open.partition === partition)
+      return this.#lacksOnly(record, { partition, end: round.ends[partition]?.offset ?? 0, transactions }, query)
+    })
+    return results.every(Boolean) ? round : undefined
+  }
+
+  /** A mirror that holds only committed records ends before the first open transaction, and may lack later ones. */
+  async #lacksOnly(
+    record: MirrorRecord,
+    { partition, end, transactions }: { partition: number; end: number; transactions: readonly SourceTransaction[] },
+    { source, signal }: Query,
+  ): Promise<boolean> {
+    const isIdle = (producerId: bigint, offset: number): boolean =>
+      transactions.some(open => open.producerId === producerId && open.startOffset <= offset)
+    const { offset, open } = await this.#held.durableEnd(record, partition)
+    if (!open.every(({ producerId, firstOffset }) => firstOffset >= end || isIdle(producerId, firstOffset)))
+      return false
+    if (offset >= end) return true
+    if (!transactions.some(({ startOffset }) => startOffset <= offset)) return false
+    const bytes = await source.readBatches(record.sourceTopic, partition, { offset, maxBytes: READ_BYTES, signal })
+    const batches = [...batchesIn(bytes)].filter(({ baseOffset }) => baseOffset < end)
+    const isOfIdle = batches.every(
+      batch => isTransactional(batch) && !isControl(batch) && isIdle(batch.producerId, batch.baseOffset),
+    )
+    return isOfIdle && (batches.at(-1)?.lastOffset ?? -1) >= end - 1
+  }
+}
