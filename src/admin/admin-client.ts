@@ -5,7 +5,13 @@ import type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'
 import type { LinkEngineEvent } from '../rest/schemas/events.ts'
 import type { AdoptGroupResponse, LinkGroupData, MoveGroupResponse } from '../rest/schemas/groups.ts'
 import type { LinkConfigData, LinkData, LinkReport } from '../rest/schemas/links.ts'
-import type { AlterMirrorsResponse, AlterRow, MirrorData, MirrorStateChangeList } from '../rest/schemas/mirrors.ts'
+import type {
+  AlterMirrorsResponse,
+  AlterRow,
+  FailoverReportData,
+  MirrorData,
+  MirrorStateChangeList,
+} from '../rest/schemas/mirrors.ts'
 import type { SourceTopicData, TopicDeletionReport } from '../rest/schemas/source-topics.ts'
 import type { MirrorStatus, OpenState, SubjectState } from '../rest/schemas/states.ts'
 import type { LinkSubjectData, LinkSubjectDataList } from '../rest/schemas/subjects.ts'
@@ -292,6 +298,11 @@ export class AdminClient {
   /** Lists the offsets that the link syncs, with a row per group and partition. */
   listGroups(link: string): Promise<LinkGroupData[]> {
     return this.#list(`${linkPath(link)}/groups`)
+  }
+
+  /** Returns the stored result of each mirror that a failover has stopped. */
+  describeFailover(link: string): Promise<FailoverReportData> {
+    return this.rest.get<FailoverReportData>(`${linkPath(link)}/failover-report`)
   }
 
   /** Lists the subjects of schema sync by name. It reads all pages. */

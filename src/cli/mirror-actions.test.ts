@@ -106,7 +106,16 @@ test('nobody waits for what was given up meanwhile, nor for a link that is in tr
 
 test('mirror describe lists the transactions that a failover may have split', async () => {
   const engine = new FakeEngine()
-  const producers = [{ producerId: 1007, partition: 1, lastOffset: 1198, abortedOffset: 1190 }]
+  const producers = [
+    {
+      producerId: 1007,
+      transactionalId: 'billing-1',
+      partition: 1,
+      firstOffset: 1100,
+      lastOffset: 1198,
+      abortedOffset: 1190,
+    },
+  ]
   engine.mirrors = [fakeMirror('orders', { splitTransactions: { producers, isComplete: true } })]
   const { out } = await lockstep(engine, ['mirror', 'describe', 'orders', '--link', 'west'])
   match(out, /may be split across partitions:\n.*1007\W+orders\W+1\W+1198\W+1190/s)

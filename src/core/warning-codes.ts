@@ -68,6 +68,7 @@ export const warningCodes = {
   WRITE_BLOCK: 'A write block stays at the source, or is missing there.',
   REVERSE: 'A reverse waits for the other cluster, or ends without it.',
   ACTION_PENDING: 'The action or a cutover has not finished, or cannot be recorded now.',
+  REPORT_INCOMPLETE: 'The stored report of a failover lacks some of its groups or warnings.',
   RECORDED_EARLIER: 'An earlier step has recorded the warning, and only its text is stored.',
 } as const satisfies Record<string, string>
 

@@ -60,6 +60,7 @@ import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
 import { decodeStateRecord, reservedIdsStateRecord } from './state/records/record-codec.ts'
 import { StateJournal } from './state/state-journal.ts'
 import { ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
+import { failoverView } from './views/failover-view.ts'
 import { groupOffsetViews } from './views/group-view.ts'
 import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
@@ -291,6 +292,11 @@ export class Engine implements api.LinkEngine {
 
   async listCutoverGroups(link: string): Promise<api.CutoverGroupView[]> {
     return await resumedGroups(this.#readable(), link)
+  }
+
+  describeFailover(link: string): api.FailoverView {
+    const context = this.#readable()
+    return failoverView(context.desired, requireLink(context, link).linkId, record => lagViews(context, record))
   }
 
   listSubjects(link: string): readonly api.SubjectView[] {

@@ -20,6 +20,7 @@ import { consumerLagRoutes } from './routes/consumer-lags.ts'
 import { cutoverRoutes } from './routes/cutover.ts'
 import { cutoverGroupRoutes } from './routes/cutover-status.ts'
 import { eventRoutes } from './routes/events.ts'
+import { failoverReportRoutes } from './routes/failover-report.ts'
 import { groupRoutes } from './routes/groups.ts'
 import { healthRoutes } from './routes/health.ts'
 import { linkAclRoutes } from './routes/link-acls.ts'
@@ -125,6 +126,7 @@ export function restRoutes(routes: RestApp, context: RestContext): void {
   groupRoutes(routes, context)
   linkAclRoutes(routes, context)
   linkSubjectRoutes(routes, context)
+  failoverReportRoutes(routes, context)
   sourceTopicRoutes(routes, context)
   healthRoutes(routes, context)
   uiRoutes(routes, context)

@@ -233,6 +233,10 @@ class KafkaSourceCluster implements SourceCluster {
     }, signal)
   }
 
+  transactionalIdOf(producerId: bigint, signal?: AbortSignal): Promise<string | undefined> {
+    return this.#bounded.run(stop => this.#transactions.idOf(producerId, stop), signal)
+  }
+
   transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters> {
     return this.#bounded.run(
       async stop => await this.#transactions.writers(await this.#client.describeTopic(topic, stop), stop),

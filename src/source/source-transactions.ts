@@ -68,6 +68,17 @@ export class SourceTransactions {
     return { transactionalIds: [...names.values()], unnamed, error: failed ? sourceErrorOf(failed.reason) : truncated }
   }
 
+  /** Rejects if a broker that may be the producer's coordinator has failed. */
+  async idOf(producerId: bigint, signal?: AbortSignal): Promise<string | undefined> {
+    const lists = await Promise.allSettled(
+      this.#pool.brokers.map(({ id }) => this.#listTransactions(id, producerId, signal)),
+    )
+    const [listed] = fulfilled(lists)
+    const failed = lists.find(result => result.status === 'rejected')
+    if (!listed && failed) throw sourceErrorOf(failed.reason)
+    return listed?.transactionalId
+  }
+
   async #producersOf(topic: SourceTopic, partition: number, signal?: AbortSignal): Promise<ProducerState[]> {
     const leader = partitionOf(topic, partition)?.leader ?? -1
     if (leader < 0)

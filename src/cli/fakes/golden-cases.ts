@@ -60,6 +60,7 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
   'mirror move': read('mirror move orders --link west --to 1002', 'mirror move orders --link west --to 1002 --dry-run'),
   'mirror promote': asking('mirror promote orders gone --link west'),
   'mirror failover': [...asking('mirror failover orders gone --link west'), { args: 'mirror failover --link west' }],
+  'mirror failover-report': read('mirror failover-report --link west', 'mirror failover-report --link west --details'),
   'mirror pause': read('mirror pause orders gone --link west --dry-run'),
   'mirror resume': read('mirror resume --pattern ord.* --link west'),
   'mirror reverse-and-start': asking('mirror reverse-and-start orders gone --link west'),

@@ -15,11 +15,11 @@ export interface Result {
 /**
  * Runs `lockstep ...args` against `engine`; `answer` is typed at every prompt (which makes the terminal interactive).
  */
-export async function lockstep(engine: FakeEngine, args: string[], answer?: string): Promise<Result> {
+export async function lockstep(engine: FakeEngine, args: string[], answer?: string, columns?: number): Promise<Result> {
   const app = await buildRestApplication(fakeContext(engine))
   const url = await app.listen({ port: 0, host: '127.0.0.1' })
   try {
-    return await lockstepAt(url, args, { answer })
+    return await lockstepAt(url, args, { answer, columns })
   } finally {
     await app.close()
   }

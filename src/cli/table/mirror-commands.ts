@@ -21,6 +21,11 @@ const INCLUDE_PARTITIONS: OptionRow = {
   text: 'show the truncation offset of each partition',
 }
 
+const DETAILS: OptionRow = {
+  flags: '--details',
+  text: 'show every partition, group and warning instead of the summary',
+}
+
 const EXAMPLES: Partial<Record<MirrorAction, readonly string[]>> = {
   promote: ['orders payments --link west --together --wait', '--pattern ".*" --link west'],
   failover: ['orders --link west --dry-run', '--pattern ".*" --link west --wait=10m'],
@@ -42,6 +47,7 @@ function actionCommand(action: MirrorAction): CommandRow {
       PATTERN,
       DRY_RUN,
       ...(action === 'truncate-and-restore' ? [INCLUDE_PARTITIONS] : []),
+      ...(action === 'failover' ? [DETAILS] : []),
       ...own.map(({ field, summary }) => ({ flags: `--${field.replaceAll('_', '-')}`, text: summary })),
       ...(action === 'pause' || action === 'resume' ? [] : [FORCE, WAIT]),
     ],
@@ -121,6 +127,13 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
     load: async () => (await import('../commands/mirror/move.ts')).moveMirrors,
   },
   ...mirrorActionNames.map(actionCommand),
+  {
+    path: 'mirror failover-report',
+    text: 'show what the failover of a link has lost and repeated',
+    options: [OF_MIRRORS, DETAILS],
+    examples: ['mirror failover-report --link west --details'],
+    load: async () => (await import('../commands/mirror/failover-report.ts')).showFailoverReport,
+  },
   {
     path: 'mirror history',
     text: 'show the recent state changes and incidents of a mirror topic, newest first',

@@ -295,6 +295,8 @@ export interface AlterMirrorRow {
   readonly sourceLastWriteAgeMs?: number | undefined
   /** Failover: the state and age of each synced group's offsets. */
   readonly groupOffsets?: readonly GroupOffsetAge[]
+  /** Failover: the link's `consumer.offset.sync.ms`, on which the estimated repeats depend. */
+  readonly offsetSyncMs?: number | undefined
   /** Failover: absent if the link takes no recovery points. */
   readonly recovery?: FailoverRecovery
   /** Failover: absent if no transaction can have been split. */
@@ -316,6 +318,12 @@ export interface AlterMirrorRow {
     readonly messagesTruncated: number
   }[]
   readonly warnings?: readonly Warning[]
+}
+
+export interface FailoverView {
+  /** When the last of the topics stopped. Null if there is none. */
+  readonly timeMs: number | null
+  readonly rows: readonly AlterMirrorRow[]
 }
 
 export interface DeleteLinkReport {
@@ -406,6 +414,8 @@ export interface LinkEngine {
   listWithheldAclChanges(link: string): WithheldAclChangeView[] | undefined
   /** In the order of their names, as of the last round of schema sync. */
   listSubjects(link: string): readonly SubjectView[]
+  /** The rows of the mirrors that a failover has stopped, in the order of their names. */
+  describeFailover(link: string): FailoverView
   /** Runs a sync task once more, now. */
   runTask(link: string, task: string): void
   /** The incidents on this node since it started, by kind. Every kind is present. */
@@ -493,4 +503,6 @@ export interface GroupOffsetAge extends Pick<GroupOffsetView, 'group' | 'state' 
    * does not set where it resumes.
    */
   readonly repeatedRecords?: number | null
+  /** Failover: about how many more records the group has processed at the source after that commit. Null if unknown. */
+  readonly estimatedRepeats?: number | null
 }

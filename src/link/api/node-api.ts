@@ -48,7 +48,22 @@ export interface RecentWriters {
   readonly sinceMs: number
   readonly endOffset: number
   /** The least recent first. */
-  readonly writers: readonly { readonly producerId: string; readonly lastOffset: number; readonly timeMs: number }[]
+  readonly writers: readonly RecentWriter[]
+}
+
+export interface RecentWriter {
+  readonly producerId: string
+  readonly lastOffset: number
+  readonly timeMs: number
+  readonly transactionalId?: string
+  /** Oldest first. A node of release 0.4.0 omits them. */
+  readonly runs?: readonly TransactionRun[]
+}
+
+/** Consecutive transactions of one producer: the offset of their first batch, and the time of their last. */
+export interface TransactionRun {
+  readonly firstOffset: number
+  readonly timeMs: number
 }
 
 /** Suspends the fetching of one mirror. A release names the id, so that it cannot end another hold. */

@@ -22,7 +22,10 @@ export interface FailoverRecovery extends Pick<RecoveryPointView, 'timeMs' | 'he
 export interface SplitTransactions {
   readonly producers: readonly {
     readonly producerId: number
+    readonly transactionalId: string | null
     readonly partition: number
+    /** The producer's transactions below this offset are whole. Null if it is unknown. */
+    readonly firstOffset: number | null
     /** The last offset that was mirrored of this producer. Null if it is unknown. */
     readonly lastOffset: number | null
     /** The first offset of its open transaction, which the failover aborts. */

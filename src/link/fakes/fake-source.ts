@@ -145,6 +145,7 @@ export class FakeSource implements SourceClusterFactory {
   }
 
   /** The fetches of these topics get no response. */
+  readonly transactionalIds = new Map<bigint, string>()
   readonly stalled = new Set<string>()
 
   /** Answers every started fetch once, as a real fetcher would; partitions that said stop are not asked again. */
@@ -247,6 +248,10 @@ export class FakeSource implements SourceClusterFactory {
           return [{ partition, producerId: 9n, startOffset, transactionalId, lastWriteMs, ...transaction }]
         })
         return { transactions }
+      },
+      transactionalIdOf: async producerId => {
+        if (this.failure) throw new SourceError(this.failure.failure, this.failure.message)
+        return this.transactionalIds.get(producerId)
       },
       transactionalWriters: async topic => {
         this.#beforeRequest()

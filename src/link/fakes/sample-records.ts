@@ -86,7 +86,9 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
       openTransactions: 2,
       overlappingProducerIds: [3n, 2n ** 60n],
       ofSource: false,
-      splitWriters: [{ producerId: 7n, lastOffset: 2 ** 52 - 1, abortedOffset: -1 }],
+      splitWriters: [
+        { producerId: 7n, lastOffset: 2 ** 52 - 1, abortedOffset: -1, firstOffset: 0, transactionalId: 'billing-1' },
+      ],
       hasUnknownWriters: true,
     },
   ],

@@ -1,4 +1,5 @@
 /** The third stage of the pipeline: appends one partition's fetch responses to its mirror log. */
+
 import { Backoff } from '../../core/backoff.ts'
 import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
@@ -35,6 +36,7 @@ import {
   truncateToSource,
 } from './partition/repairs.ts'
 import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
+import type { TransactionalIds } from './transactional-ids.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */
 export type TransientTopicError = Extract<
@@ -75,6 +77,7 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly truncate: TruncationParts['truncate'] | undefined
   readonly ledger: EpochLedger
   readonly metrics: PartitionMetrics
+  readonly transactionalIds: TransactionalIds
   readonly trail: LogStartTrail
   readonly gate: ProgressGate
   readonly owner: PartitionOwner
@@ -195,7 +198,8 @@ export class MirrorPartition implements FetchSink {
     }
     const verified = verifyBatches(batches.records, context)
     const logEndOffset = context.logIsEmpty ? undefined : before.logEndOffset
-    metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs() })
+    const { transactionalIds } = this.#options
+    metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs(), transactionalIds })
     try {
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
       // An append can fill an offset gap for minutes, and the lag must show meanwhile.

@@ -28,6 +28,7 @@ import { PartitionWatch } from './partition/partition-watch.ts'
 import { ProgressGate } from './partition/progress-gate.ts'
 import { sourceTimestampAt } from './partition/source-timestamp.ts'
 import type { RecoveryHolds } from './recovery-holds.ts'
+import type { TransactionalIds } from './transactional-ids.ts'
 import { TransientErrors } from './transient-errors.ts'
 
 export interface MirrorTopicOptions {
@@ -40,6 +41,7 @@ export interface MirrorTopicOptions {
   readonly incidents: IncidentCounts
   readonly audits: AuditQueue
   readonly holds: RecoveryHolds
+  readonly transactionalIds: TransactionalIds
   /** For appends that wait. All partitions of a node do while it has no lease. */
   readonly heldAppends: LimitedWarning
   readonly suspensions: Suspensions
@@ -221,6 +223,7 @@ export class MirrorTopic {
       compaction: () => this.#noteCompaction(),
       ledger,
       metrics,
+      transactionalIds: this.#options.transactionalIds,
       trail: new LogStartTrail(() => holds.neededRecords(record, partition), clock),
       gate: new ProgressGate(() => holds.progressLimit(record, partition)),
       owner,

@@ -104,6 +104,8 @@ export interface SourceCluster extends SourceGroups {
   /** The open transactions in these partitions. A source may not support or permit the request. */
   openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions>
   transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters>
+  /** Undefined if no coordinator lists the producer, as without DESCRIBE on its transactional id. */
+  transactionalIdOf(producerId: bigint, signal?: AbortSignal): Promise<string | undefined>
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>
   /**
    * Runs reads that an operator waits for. Rejects once the source has sent no response at all for 10 s, and leaves

@@ -14,6 +14,7 @@ import { AuditQueue } from '../mirror/gaps/audit-queue.ts'
 import type { MirrorSettings } from '../mirror/mirror-partition.ts'
 import { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { RecoveryHolds } from '../mirror/recovery-holds.ts'
+import { TransactionalIds } from '../mirror/transactional-ids.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
@@ -38,6 +39,14 @@ import { LinkProbe } from './link-probe.ts'
 import { autoCreateParts, linkTasks, type TaskedLink } from './link-tasks.ts'
 import { LinkTunnel } from './link-tunnel.ts'
 
+interface Connection {
+  readonly text: string
+  readonly source: SourceCluster
+  readonly status: SourceStatus
+  readonly transactionalIds: TransactionalIds
+  readonly stallMs: number
+}
+
 export class LinkRuntime {
   readonly linkId: Uuid
   readonly #parts: EngineParts
@@ -50,9 +59,7 @@ export class LinkRuntime {
   #link: LinkRecord
   #configs: LinkConfigs
   #mirrorSettings: MirrorSettings
-  #connection:
-    | { readonly text: string; readonly source: SourceCluster; readonly status: SourceStatus; readonly stallMs: number }
-    | undefined
+  #connection: Connection | undefined
   #probe: LinkProbe | undefined
   #tasks: readonly SyncTask[] = []
   /** Mirrors that are not fetched while a promote checks them. */
@@ -257,7 +264,8 @@ export class LinkRuntime {
     source.fetcher.limitRate(bytesPerSecond)
     const clusterId = () => this.#parts.desired.link(this.linkId)?.remoteClusterId
     const status = new SourceStatus({ source, clusterId, clock: this.#parts.clock })
-    this.#connection = { text, source, status, stallMs: stallMsOf(settings) }
+    const transactionalIds = new TransactionalIds(source, this.#parts.clock)
+    this.#connection = { text, source, status, transactionalIds, stallMs: stallMsOf(settings) }
     this.#probe = new LinkProbe({
       source: () => source,
       topics: () => this.#followed().map(({ sourceTopic }) => sourceTopic),
@@ -317,6 +325,7 @@ export class LinkRuntime {
     this.#mirrors.clear()
     // Close the status reader first, because tasks may be waiting for it.
     await this.#connection?.status.close()
+    await this.#connection?.transactionalIds.close()
     await Promise.all([this.#probe?.stop(), ...this.#tasks.map(task => task.stop())])
     this.#tasks = []
     await this.#connection?.source.close()
@@ -355,11 +364,12 @@ export class LinkRuntime {
 
   #open(record: MirrorRecord): MirrorTopic | undefined {
     if (!this.#connection) return undefined
-    const { source, stallMs } = this.#connection
+    const { source, transactionalIds, stallMs } = this.#connection
     const mirror = new MirrorTopic({
       ...this.#parts,
       record,
       source,
+      transactionalIds,
       stallMs,
       audits: this.#audits,
       holds: this.#holds,

@@ -441,6 +441,7 @@ test("a dry run of some topics does not make the others hold the link's recovery
 test('a failover lists the transactional producers that wrote after the recovery point', async () => {
   const fixture = await RecoveryFixture.start()
   const transaction = (producerId: bigint) => fixture.write('orders', 2, { producerId, transactional: true })
+  fixture.source.transactionalIds.set(6n, 'billing-6')
   transaction(5n)
   commitMarker(fixture, 'orders', 5n)
   await fixture.pass(35)
@@ -449,12 +450,29 @@ test('a failover lists the transactional producers that wrote after the recovery
   transaction(7n)
   await fixture.mirrorAll()
   fixture.loseSource()
-  const open = { producerId: 7, partition: 0, lastOffset: 107, abortedOffset: 106 }
-  const producers = [{ producerId: 6, partition: 0, lastOffset: 105, abortedOffset: null }, open]
+  const open = {
+    producerId: 7,
+    transactionalId: null,
+    partition: 0,
+    firstOffset: 106,
+    lastOffset: 107,
+    abortedOffset: 106,
+  }
+  const producers = [
+    {
+      producerId: 6,
+      transactionalId: 'billing-6',
+      partition: 0,
+      firstOffset: 103,
+      lastOffset: 105,
+      abortedOffset: null,
+    },
+    open,
+  ]
   deepEqual((await fixture.failOver({ validateOnly: true })).splitTransactions, { producers, isComplete: true })
   for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.flushedOffset = log.logEndOffset
   await fixture.start()
-  const unknown = { producers: [{ ...open, lastOffset: null }], isComplete: false }
+  const unknown = { producers: [{ ...open, firstOffset: null, lastOffset: null }], isComplete: false }
   deepEqual((await fixture.failOver()).splitTransactions, unknown)
   deepEqual(fixture.engine.describeMirror('west', 'orders').splitTransactions, unknown)
 })
@@ -466,7 +484,7 @@ test('the forced deletion of a link names the transactions that it may have spli
   const report = await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
   match(
     textsOf(report.warnings).join('\n'),
-    /^orders: .* may be split: 7 \(partition 0, last offset 101, aborted from 100\)\.$/m,
+    /^orders: .* may be split: 7 \(partition 0, first offset 100, last offset 101, aborted from 100\)\.$/m,
   )
 })
 
@@ -480,7 +498,9 @@ test('a dry run lists the transactional producers of the partitions that another
   partitions[1]?.append(batchAt(0, 3, { producerId: 7n, transactional: true }))
   await nodes.mirrorAll()
   const [row] = await engine.alterMirrors('west', 'failover', { selection: { pattern: '.*' }, validateOnly: true })
-  const producers = [{ producerId: 7, partition: 1, lastOffset: 2, abortedOffset: 0 }]
+  const producers = [
+    { producerId: 7, transactionalId: null, partition: 1, firstOffset: 0, lastOffset: 2, abortedOffset: 0 },
+  ]
   deepEqual(row?.splitTransactions, { producers, isComplete: true })
   await nodes.stop()
 })

@@ -60,9 +60,11 @@ export function missedObjective({ ageMs, objectiveMs, heldBackBy, error }: Recov
 export function splitTransactionsOf(points: readonly StopPointRecord[]): { splitTransactions?: SplitTransactions } {
   const known = (offset: number): number | null => (offset < 0 ? null : offset)
   const producers = points.flatMap(({ partition, splitWriters = [] }) =>
-    splitWriters.map(({ producerId, lastOffset, abortedOffset }) => ({
+    splitWriters.map(({ producerId, transactionalId, firstOffset, lastOffset, abortedOffset }) => ({
       producerId: Number(producerId),
+      transactionalId: transactionalId ?? null,
       partition,
+      firstOffset: firstOffset ?? null,
       lastOffset: known(lastOffset),
       abortedOffset: known(abortedOffset),
     })),

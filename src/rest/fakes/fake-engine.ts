@@ -171,6 +171,11 @@ export class FakeEngine implements LinkEngine {
     return { destinationGroup: group, wasExcluded: false, offsets: 2, otherTopics: ['audit'] }
   }
 
+  describeFailover(link: string) {
+    this.describeLink(link)
+    return { timeMs: this.rows.length > 0 ? 1_790_000_000_000 : null, rows: this.rows }
+  }
+
   listSubjects(link: string): SubjectView[] {
     this.describeLink(link)
     const synced = { mirrorTopic: 'orders', state: 'SYNCED', versions: 2, syncedVersions: 2, reason: null } as const

@@ -51,6 +51,7 @@ export function alterData(
     messagesTruncated: row.messagesTruncated,
     partitions: row.partitions.map(part => ({ deletedAtSource: null, ...part })),
     recoveryPoint: row.recovery,
+    offsetSyncMs: row.offsetSyncMs,
     sourceLastWriteAgeMs: row.sourceLastWriteAgeMs,
     retentionBytesAtRisk: row.retentionBytesAtRisk,
     overlappingProducerIds,

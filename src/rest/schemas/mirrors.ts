@@ -207,8 +207,15 @@ export const AlterMirrorsData = Type.Object({
        * set where it resumes. Earlier releases omit it.
        */
       repeated_records: Type.Optional(nullable(Type.Integer())),
+      /**
+       * About how many more records the group has processed at the source after that commit, and repeats too. Null if it
+       * is unknown. Earlier releases omit it.
+       */
+      estimated_repeats: Type.Optional(nullable(Type.Integer())),
     }),
   ),
+  /** Only in a failover with estimated repeats: the link's `consumer.offset.sync.ms`. */
+  offset_sync_ms: Type.Optional(Type.Integer()),
   /** Only in a failover of a link that takes recovery points: that of the topics in the request. */
   recovery_point: Type.Optional(FailoverRecoveryData),
   /** Only in a failover that may split transactions. */
@@ -232,3 +239,11 @@ export const AlterMirrorsResponse = Type.Object({
   data: Type.Array(AlterMirrorsData),
 })
 export type AlterMirrorsResponse = Static<typeof AlterMirrorsResponse>
+
+export const FailoverReportData = item('KafkaFailoverReportData', {
+  /** When the last of the topics stopped. Null if no mirror of the link is failed over. */
+  time_ms: nullable(Type.Integer()),
+  /** For each mirror that a failover has stopped, the row of that failover's response. */
+  data: Type.Array(AlterMirrorsData),
+})
+export type FailoverReportData = Static<typeof FailoverReportData>

@@ -34,6 +34,8 @@ export interface Impact {
   readonly transactions: number
   /** Records that groups had committed, and will read again. */
   readonly repeated: number
+  /** About how many more they have processed after the last offset sync. */
+  readonly estimated: number
   readonly groupsBehind: readonly string[]
   readonly groupsInUse: readonly string[]
   readonly retentionBytes: number
@@ -58,6 +60,7 @@ export function impactOf(rows: readonly AlterRow[]): Impact {
     behindMs: Math.max(0, ...partitions.map(({ lag_ms: ms }) => ms ?? 0)),
     transactions: sum(row => row.open_transactions),
     repeated: sum(row => row.group_offsets.reduce((total, group) => total + (group.repeated_records ?? 0), 0)),
+    estimated: sum(row => row.group_offsets.reduce((total, group) => total + (group.estimated_repeats ?? 0), 0)),
     groupsBehind: union(row => row.groups_behind),
     groupsInUse: union(row => row.groups_in_use),
     retentionBytes: sum(row => row.retention_bytes_at_risk ?? 0),

@@ -69,17 +69,30 @@ function GroupAges({ rows }: { readonly rows: readonly AlterRow[] }) {
           <tbody>
             {groups
               .slice(0, GROUPS_SHOWN)
-              .map(({ group_id: group, topic, age_ms: ageMs, repeated_records: repeats = null, state, reason }) => (
-                <tr key={`${topic} ${group}`}>
-                  <td class="mono">{group}</td>
-                  <td class="mono">{topic}</td>
-                  <td class="figure">{durationText(ageMs)}</td>
-                  <td class="figure">{numberText(repeats)}</td>
-                  <td>
-                    <Status value={state} /> <span class="muted">{reason}</span>
-                  </td>
-                </tr>
-              ))}
+              .map(
+                ({
+                  group_id: group,
+                  topic,
+                  age_ms: ageMs,
+                  repeated_records: repeats = null,
+                  estimated_repeats: more,
+                  state,
+                  reason,
+                }) => (
+                  <tr key={`${topic} ${group}`}>
+                    <td class="mono">{group}</td>
+                    <td class="mono">{topic}</td>
+                    <td class="figure">{durationText(ageMs)}</td>
+                    <td class="figure">
+                      {numberText(repeats)}
+                      {more ? ` + about ${numberText(more)}` : ''}
+                    </td>
+                    <td>
+                      <Status value={state} /> <span class="muted">{reason}</span>
+                    </td>
+                  </tr>
+                ),
+              )}
           </tbody>
         </table>
       </div>

@@ -110,6 +110,11 @@ function metricsOf(action: string, impact: Impact): Metric[] {
     tone: 'warn',
   })
   add(impact.repeated, { text: 'records that groups will repeat', value: numberText(impact.repeated), tone: 'warn' })
+  add(impact.estimated, {
+    text: 'records processed after the last offset sync, and repeated',
+    value: `~${numberText(impact.estimated)}`,
+    tone: 'warn',
+  })
   if (action === 'promote')
     metrics.push({
       text: 'groups not in sync yet',

@@ -22,21 +22,27 @@ export function SplitTransactions({ rows }: { readonly rows: readonly Row[] }) {
             <table>
               <thead>
                 <tr>
-                  <th>Producer ID</th>
+                  <th>Producer</th>
                   <th>Partition</th>
+                  <th class="figure">First offset</th>
                   <th class="figure">Last offset</th>
                   <th class="figure">Aborted from</th>
                 </tr>
               </thead>
               <tbody>
-                {writes.slice(0, ROWS_SHOWN).map(({ producer_id: id, topic, partition, ...offsets }) => (
-                  <tr key={`${id} ${topic} ${partition}`}>
-                    <td class="mono">{id}</td>
-                    <td class="mono">{`${topic}-${partition}`}</td>
-                    <td class="figure">{numberText(offsets.last_offset)}</td>
-                    <td class="figure">{offsets.aborted_offset === null ? '' : numberText(offsets.aborted_offset)}</td>
-                  </tr>
-                ))}
+                {writes
+                  .slice(0, ROWS_SHOWN)
+                  .map(({ producer_id: id, transactional_id: name, topic, partition, ...offsets }) => (
+                    <tr key={`${id} ${topic} ${partition}`}>
+                      <td class="mono">{name ? `${name} (${id})` : id}</td>
+                      <td class="mono">{`${topic}-${partition}`}</td>
+                      <td class="figure">{numberText(offsets.first_offset)}</td>
+                      <td class="figure">{numberText(offsets.last_offset)}</td>
+                      <td class="figure">
+                        {offsets.aborted_offset === null ? '' : numberText(offsets.aborted_offset)}
+                      </td>
+                    </tr>
+                  ))}
               </tbody>
             </table>
           </div>

@@ -16,6 +16,7 @@ import { CutoverNotice } from './cutover-notice.tsx'
 import { LinkAcls } from './link-acls.tsx'
 import { LinkConfiguration } from './link-configuration.tsx'
 import { LinkCutover } from './link-cutover.tsx'
+import { LinkFailover } from './link-failover.tsx'
 import { LinkGroups } from './link-groups.tsx'
 import { LinkMirrors } from './link-mirrors.tsx'
 import { LinkSchemas } from './link-schemas.tsx'
@@ -30,7 +31,15 @@ const TABS = [
   { tab: 'acls', text: 'ACLs' },
   { tab: 'schemas', text: 'Schemas' },
   { tab: 'cutover', text: 'Cutover' },
+  { tab: 'failover', text: 'Failover report' },
 ] as const
+
+function hasTab(link: LinkData, tab: string): boolean {
+  if (tab === 'schemas') return link.schema_sync !== undefined
+  return (
+    tab !== 'failover' || link.mirror_status_counts.some(each => each.mirror_status === 'STOPPED' && each.count > 0)
+  )
+}
 
 interface LinkViewProps {
   readonly name: string
@@ -79,7 +88,7 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
       ) : (
         <>
           <nav class="tabs" aria-label="Link sections">
-            {TABS.filter(each => each.tab !== 'schemas' || link.schema_sync || tab === 'schemas').map(each => (
+            {TABS.filter(each => each.tab === tab || hasTab(link, each.tab)).map(each => (
               <a
                 key={each.tab}
                 href={`${linkHref(name)}/${each.tab}`}
@@ -125,6 +134,8 @@ function Part({
       return <LinkAcls link={name} />
     case 'schemas':
       return <LinkSchemas link={name} sync={link.schema_sync} />
+    case 'failover':
+      return <LinkFailover link={name} />
     case 'cutover':
       return <LinkCutover key={name} link={link} />
     default:

@@ -123,6 +123,10 @@ class SimulatedSourceCluster implements SourceCluster {
     return { transactions }
   }
 
+  async transactionalIdOf(producerId: bigint) {
+    return `application-${producerId}`
+  }
+
   async transactionalWriters() {
     return { transactionalIds: [], unnamed: 0 }
   }

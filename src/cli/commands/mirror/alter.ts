@@ -11,11 +11,13 @@ import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
-import { announceDryRun, printWarnings } from '../../output.ts'
+import { announceDryRun } from '../../output.ts'
 import { wrapText } from '../../text-width.ts'
 import { UsageError } from '../../usage-error.ts'
 import { dryRunWarnings } from '../mirror-warnings.ts'
-import { isRefused, lossOf, printAlterRows, refusalText } from './alter-rows.ts'
+import { isRefused, printAlterRows, refusalText } from './alter-rows.ts'
+import { printFailover } from './failover-report.ts'
+import { showsSummary } from './failover-summary.ts'
 import { PROMPTS } from './prompts.ts'
 import { printRestoreRows } from './restore-rows.ts'
 import { waitUntil } from './wait.ts'
@@ -28,6 +30,7 @@ interface Options extends MirrorActionOptions {
   /** Empty for the default timeout. */
   readonly wait?: string
   readonly includePartitions?: boolean
+  readonly details?: boolean
 }
 
 /** The command throws PartlyFailed if some topics were refused, and an Error if all were. */
@@ -60,12 +63,15 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     const rows = await request(dryRun, dryRun ? undefined : timeoutMs)
     if (dryRun) announceDryRun(context)
     if (action === 'truncate-and-restore') printRestoreRows(context, rows, options.includePartitions)
+    else if (action === 'failover') printFailover(context, rows, { ...options, isDry: dryRun })
     else printAlterRows(context, rows, dryRun)
-    if (action === 'failover') printWarnings(context, lossOf(rows, dryRun))
+    // The summary has the next step, and a line for each topic would push it off the screen.
+    const isQuiet = action === 'failover' && showsSummary(context, options.details)
     const names = accepted(rows).map(row => row.mirror_topic_name)
     if (timeoutMs !== undefined && !dryRun && names.length > 0)
-      await waitUntil(context, names, { link, action, timeoutMs, startMs })
-    if (mirrorActions[action].movesClients && !dryRun && names.length > 0) printNextStep(context, wait !== undefined)
+      await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet })
+    if (mirrorActions[action].movesClients && !dryRun && names.length > 0 && !isQuiet)
+      printNextStep(context, wait !== undefined)
     const refusal = refusalText(rows)
     if (refusal !== undefined) throw names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
   }

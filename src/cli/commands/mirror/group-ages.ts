@@ -11,7 +11,16 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'Group', key: 'group', value: row => row.group_id },
   { heading: 'Topic Name', key: 'topic_name', value: row => row.topic },
   { heading: 'Offset Age', key: 'age', value: row => (row.age_ms === null ? 'unknown' : durationText(row.age_ms)) },
-  { heading: 'Repeats', key: 'repeated_records', value: row => orUnknown(row.repeated_records, grouped) },
+  {
+    heading: 'Repeats',
+    key: 'repeated_records',
+    value: row => orUnknown(row.repeated_records, grouped),
+    onScreen: {
+      text: row =>
+        orUnknown(row.repeated_records, grouped) +
+        (row.estimated_repeats ? ` + about ${grouped(row.estimated_repeats)}` : ''),
+    },
+  },
   { heading: 'State', key: 'state', value: row => row.state },
   { heading: 'Reason', key: 'reason', value: row => row.reason },
 ]

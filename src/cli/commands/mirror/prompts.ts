@@ -21,6 +21,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
   const others = rows.length - mirrors.length
   const ageMs = rows.flatMap(row => row.group_offsets ?? []).reduce((max, group) => Math.max(max, group.age_ms ?? 0), 0)
   const repeats = sum(rows.flatMap(row => row.group_offsets ?? []).map(group => group.repeated_records ?? 0))
+  const estimate = sum(rows.flatMap(row => row.group_offsets ?? []).map(group => group.estimated_repeats ?? 0))
   const transactions = sum(mirrors.map(row => row.open_transactions))
   return [
     mirrors.length > 0 &&
@@ -29,6 +30,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
     ageMs > 0 && `Group offsets are up to ${durationText(ageMs)} old.`,
     repeats > 0 && `Groups will repeat ${counted(repeats, 'record')} that they had committed.`,
+    estimate > 0 && `Groups will repeat about ${counted(estimate, 'record')} that they processed after the last sync.`,
     transactions > 0 && `${counted(transactions, 'open transaction')} will be aborted.`,
     !keepRetention && retentionText(mirrors),
   ]

@@ -16,6 +16,18 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'Aborted From', key: 'aborted_offset', value: row => row.aborted_offset ?? '' },
 ]
 
+/** Piped output keeps its columns, because scripts parse it. */
+const ON_SCREEN: readonly Column<Row>[] = COLUMNS.toSpliced(3, 0, {
+  heading: 'First Offset',
+  key: 'first_offset',
+  value: row => orUnknown(row.first_offset, String),
+}).toSpliced(0, 0, {
+  heading: 'Transactional ID',
+  key: 'transactional_id',
+  fit: 'name',
+  value: row => row.transactional_id ?? 'unknown',
+})
+
 const ROWS_MAX = 50
 
 export function printSplitTransactions(
@@ -31,7 +43,7 @@ export function printSplitTransactions(
   if (rows.length > 0) {
     terminal.out('\n')
     printText(terminal, 'Transactions of these producers may be split across partitions:')
-    printRows(context, rows.slice(0, ROWS_MAX), { columns: COLUMNS, empty: '' })
+    printRows(context, rows.slice(0, ROWS_MAX), { columns: terminal.outIsScreen ? ON_SCREEN : COLUMNS, empty: '' })
   }
   if (rows.length > ROWS_MAX) printText(terminal, `-o json lists ${counted(rows.length - ROWS_MAX, 'more row')}.`)
   const unknown = results.filter(row => row.split_transactions?.is_complete === false)

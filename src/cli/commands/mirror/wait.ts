@@ -15,6 +15,8 @@ interface Goal {
   readonly action: MirrorAction
   readonly timeoutMs: number
   readonly startMs: number
+  /** For a failover: show only the topics that are not stopped yet. */
+  readonly isQuiet?: boolean
 }
 
 /** Throws if a topic fails or the timeout expires: PartlyFailed if others completed. Ctrl-C ends only the waiting. */
@@ -34,15 +36,21 @@ function blockedWritesText(mirrors: readonly MirrorData[]): string {
 async function followUntil(
   context: CommandContext,
   topics: readonly string[],
-  { link, action, timeoutMs, startMs, signal }: Goal & { signal: AbortSignal },
+  { link, action, timeoutMs, startMs, isQuiet, signal }: Goal & { signal: AbortSignal },
 ): Promise<MirrorData[]> {
   const lines = new ProgressLines(context.terminal)
+  const shown = new Set(isQuiet ? [] : topics)
   try {
     const completed = await context.admin.waitForMirrors(link, action, topics, {
       timeoutMs,
       startMs,
       signal,
-      onProgress: mirrors => lines.show(topics.map(name => ({ name, text: progressText(mirrors.get(name), action) }))),
+      onProgress: mirrors => {
+        const isPending = (name: string): boolean => mirrors.has(name) && mirrors.get(name)?.mirror_status !== 'STOPPED'
+        if (isQuiet) for (const name of topics.filter(isPending)) shown.add(name)
+        if (shown.size > 0)
+          lines.show([...shown].map(name => ({ name, text: progressText(mirrors.get(name), action) })))
+      },
       onUnavailable: () => {
         lines.end()
         context.terminal.err('The node is unavailable. Waiting for it to return and continue the action.\n')

@@ -215,9 +215,11 @@ async function recoveryOf(
 function splitWarning({
   splitTransactions: { producers } = { producers: [], isComplete: true },
 }: ActionResult): string[] {
-  const named = producers.map(({ producerId, partition, lastOffset, abortedOffset }) => {
+  const named = producers.map(({ producerId, transactionalId, partition, firstOffset, lastOffset, abortedOffset }) => {
+    const name = transactionalId === null ? '' : `${JSON.stringify(transactionalId)}, `
+    const first = firstOffset === null ? '' : `first offset ${firstOffset}, `
     const aborted = abortedOffset === null ? '' : `, aborted from ${abortedOffset}`
-    return `${producerId} (partition ${partition}, last offset ${lastOffset ?? 'unknown'}${aborted})`
+    return `${producerId} (${name}partition ${partition}, ${first}last offset ${lastOffset ?? 'unknown'}${aborted})`
   })
   return named.length > 0 ? [`Transactions of these producers may be split: ${listed(named, 100)}.`] : []
 }

@@ -25,6 +25,7 @@ import { planRecovery } from '../stop/plan-recovery.ts'
 import { reportRecovery, reportUnrewound, suggestProgressTopics } from '../stop/recovery-report.ts'
 import { schemasAtFailover, schemasAtPromote } from '../stop/schema-reports.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
+import { storeFailoverReport } from '../stop/store-failover-report.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
 import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
@@ -92,12 +93,14 @@ export async function alterMirrors(
   const refused = new Set(rows.flatMap(row => (row.errorCode === null ? [] : row.mirrorTopicName)))
   const findings = (await compared).filter(({ code, subject }) => code !== 'RECORDS_DIFFER' || !refused.has(subject))
   const warnings = [...coded('TOPICS_LEFT_BEHIND', ...(await leftBehind)), ...warningsOf(findings)]
-  return rows.map(row => {
+  const results = rows.map(row => {
     if (row.errorCode !== null) return row
     const reported = reportOfAll?.(row) ?? row
     // A warning about the whole request is returned once.
     return row.mirrorTopicName === accepted[0] ? warned(reported, warnings) : reported
   })
+  if (!request.validateOnly) await work.store?.(context, link.linkId, results)
+  return results
 }
 
 /** A request, with the state that its topics share. */
@@ -138,6 +141,7 @@ interface ActionWork {
   readonly needsNoController?: boolean
   /** Runs once for all accepted topics, and adds a report to their rows. */
   readonly ofAll?: typeof reportGroups
+  readonly store?: typeof storeFailoverReport
   /** Validates all topics of a `together` request before any of them is accepted. */
   readonly assertAll?: (
     context: OperationContext,
@@ -157,6 +161,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     findOmitted: findOmittedPartitions,
     findLeftBehind: leftBehindByFailover,
     comparisonMs: FAILOVER_COMPARISON_MS,
+    store: storeFailoverReport,
   },
   promote: {
     run: promoteMirror,
@@ -207,7 +212,7 @@ async function prepareFailover(
   { topics, ...request }: AlterMirrorsRequest & { readonly topics: readonly string[] },
 ): Promise<Preparation> {
   const withSchemas = schemasAtFailover(context, link.linkId)
-  const [{ report, previews }] = await Promise.all([
+  const [{ report, ...synced }] = await Promise.all([
     (request.validateOnly ? previewOffsetsForFailover : syncOffsetsForFailover)(context, link, topics),
     !keepsRetention(context, link, request) && readSourceRetention(context, link, topics),
     request.validateOnly &&
@@ -215,7 +220,7 @@ async function prepareFailover(
         topics.flatMap(topic => context.desired.mirror(link.linkId, topic)?.topicId ?? []),
       ),
   ])
-  const plan = await planRecovery(context, link.linkId, { ...request, topics, previews })
+  const plan = await planRecovery(context, link.linkId, { ...request, ...synced, topics })
   const reports = [
     report,
     plan && (await reportRecovery(context, link.linkId, plan)),

@@ -48,6 +48,8 @@ const NAMED_GROUPS_MAX = 10
 interface FinalSync {
   /** Adds the report on the groups to the row of one topic. */
   readonly report: RowReport
+  /** True if the source has responded with its last commits. */
+  readonly isCurrent?: boolean
   /** Only in a dry run: the state records that the sync would write, by group. */
   readonly previews?: ReadonlyMap<string, readonly WrittenOffset[]>
 }
@@ -89,7 +91,7 @@ export async function syncOffsetsForFailover(
     const warnings = coded('GROUPS_NOT_SYNCED', failure, ...unsyncedWarning(groups, problem))
     return withUnstable(withGroups(row, groups, warnings), unstable)
   }
-  return { report }
+  return { report, isCurrent: problem === undefined }
 }
 
 /** Reports the current state of the groups, within the same time limits. It commits nothing. */
@@ -138,6 +140,7 @@ export async function previewOffsetsForFailover(
   const unstable = compared.flatMap(ofKind => ofKind.unstable ?? [])
   return {
     report: row => withUnstable(report(row), unstable),
+    isCurrent: problem === undefined,
     previews: new Map(compared.flatMap(({ records = [] }) => [...records])),
   }
 }

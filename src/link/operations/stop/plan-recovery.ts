@@ -16,6 +16,8 @@ type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'run
 
 export interface RecoveryRequest extends Pick<MirrorActionOptions, 'useRecoveryPoint' | 'useLatestOffsets'> {
   readonly topics: readonly string[]
+  /** True if the final offset sync has read the source's last commits. */
+  readonly isCurrent?: boolean | undefined
   /** Only in a dry run: the state records that a final sync would write, by group. */
   readonly previews?: ReadonlyMap<string, readonly WrittenOffset[]> | undefined
 }

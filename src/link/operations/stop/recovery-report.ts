@@ -4,9 +4,10 @@ import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { coded, warned } from '../../../core/warnings.ts'
-import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
+import type { GroupOffsetAge } from '../../api/engine-api.ts'
 import { PROGRESS_KEY, progressTopicHint, REWIND_KEY } from '../../config/recovery-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
+import type { LinkRuntime } from '../../runtime/link-runtime.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { rewindTarget } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
@@ -20,9 +21,10 @@ import { isFollowedProgress } from '../../tasks/recovery/recovery-points.ts'
 import { uncoveredGroupWarnings } from '../../tasks/recovery/uncovered-groups.ts'
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { NAMED_TOPICS_MAX } from '../../views/recovery-view.ts'
+import { estimateRepeats, type SourceEnd } from './estimate-repeats.ts'
 import type { RowReport } from './mirror-positions.ts'
 import { isRewindable, type RecoveryPlan, type RecoveryRequest, type SyncedOffset } from './plan-recovery.ts'
-import { type RecoveredTopic, recoveryWarner } from './recovery-warnings.ts'
+import { recoveryWarner } from './recovery-warnings.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'nodes'>
 
@@ -43,6 +45,8 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
   const warn = recoveryWarner(plan)
+  const runtime = context.runtime(linkId)
+  const offsetSyncMs = runtime?.configs.must('consumer.offset.sync.ms')
   const recovery = {
     timeMs: choice?.pointMs ?? null,
     isUsed: choice?.rewinds ?? false,
@@ -66,12 +70,26 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
     const own = all
       .filter(offset => !isLeft(offset))
       .map(offset => ({ ...offset, resumesAt: resumption(offset, record) }))
-    const repeats = repeatsByGroup(row, own)
+    const ends = new Map(
+      row.partitions.map(({ partition, stopOffset, endOffset }) => [partition, stopOffset ?? endOffset]),
+    )
+    const repeats = sumByGroup(own, ({ own: { partition }, latest, resumesAt }) => {
+      const committed = Math.min(latest.offset, ends.get(partition) ?? latest.offset)
+      return Math.max(0, committed - (resumesAt ?? committed))
+    })
+    const estimates = sumByGroup(own, offset => {
+      const endOffset = ends.get(offset.own.partition) ?? null
+      if (request.isCurrent) return 0
+      return endOffset === null
+        ? null
+        : estimateRepeats(offset, { endOffset, atSync: endAtSync(runtime, record, offset) })
+    })
     const groupOffsets = row.groupOffsets?.map(
       (each): GroupOffsetAge => ({
         ...each,
         ...(inUse.has(each.group) && { state: 'IN_USE', reason: 'the group has active members on this cluster' }),
         repeatedRecords: repeats.get(each.group) ?? null,
+        estimatedRepeats: estimates.get(each.group) ?? null,
       }),
     )
     const mayExpire = trailing.has(record.mirrorTopic) && (row.retentionBytesAtRisk ?? 0) > 0
@@ -79,7 +97,7 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
     // The list of split transactions begins at the recovery point, and a topic that it leaves out lacks earlier ones.
     const split = plan.givenUp &&
       row.splitTransactions && { splitTransactions: { ...row.splitTransactions, isComplete: false } }
-    return { ...row, ...(groupOffsets && { groupOffsets }), ...split, recovery, warnings }
+    return { ...row, ...(groupOffsets && { groupOffsets, offsetSyncMs }), ...split, recovery, warnings }
   }
 }
 
@@ -162,14 +180,31 @@ function recorded({ desired }: Context, linkId: Uuid): Resumption {
   }
 }
 
-function repeatsByGroup({ partitions }: AlterMirrorRow, offsets: RecoveredTopic['offsets']): Map<string, number> {
-  const ends = new Map(partitions.map(({ partition, stopOffset, endOffset }) => [partition, stopOffset ?? endOffset]))
-  const repeats = new Map<string, number>()
-  for (const { group, own, latest, resumesAt } of offsets) {
-    const committed = Math.min(latest.offset, ends.get(own.partition) ?? latest.offset)
-    repeats.set(group, (repeats.get(group) ?? 0) + Math.max(0, committed - (resumesAt ?? committed)))
+/** Null for a group with an unknown count. */
+function sumByGroup<T extends SyncedOffset>(
+  offsets: readonly T[],
+  count: (offset: T) => number | null,
+): Map<string, number | null> {
+  const sums = new Map<string, number | null>()
+  for (const offset of offsets) {
+    const [before = 0, own] = [sums.get(offset.group), count(offset)]
+    sums.set(offset.group, before === null || own === null ? null : before + own)
   }
-  return repeats
+  return sums
+}
+
+/** Undefined if the sync before the source's end offsets were read did not cover the group. */
+function endAtSync(
+  runtime: LinkRuntime | undefined,
+  { topicId }: MirrorRecord,
+  { group, own }: SyncedOffset,
+): SourceEnd | undefined {
+  const read = runtime?.groupStates.endsAtSync.get(topicId)
+  const end = read?.ends[own.partition]
+  const commitMs = runtime?.groupStates.of(group, placeText(own))?.commit.timeMs
+  if (!runtime || !read || !end || commitMs === undefined) return undefined
+  const isCovered = read.timeMs - commitMs < runtime.configs.must('consumer.offset.sync.ms')
+  return isCovered ? { offset: end.offset, timeMs: read.timeMs } : undefined
 }
 
 /** What a failover leaves alone: the groups that have members here, and the offsets that a local client has committed. */

@@ -2,12 +2,15 @@
  * Finds the producers whose transactions a failover may split. Each partition stops at its own offset, so only a
  * transaction that had ended before the recovery point is known to be whole.
  */
-import type { PartitionReport } from '../../api/node-api.ts'
+import type { PartitionReport, RecentWriter } from '../../api/node-api.ts'
 import type { ReadableLog } from '../../ports/index.ts'
 import type { SplitWriter, StopPointRecord } from '../../state/records/mirror-record.ts'
 
-/** Bounds the mirror's state record. */
+/** These bound the mirror's state record. */
 const WRITERS_PER_TOPIC_MAX = 2000
+const ID_BYTES_PER_TOPIC_MAX = 200_000
+/** The default of `transaction.max.timeout.ms`. */
+const TRANSACTION_MS_MAX = 900_000
 /** Without a recovery point, the list covers this much time before the last fetch. */
 const RECENT_MS = 900_000
 
@@ -23,19 +26,44 @@ export interface StoppedPartition {
 export function splitWritersOf(of: StoppedPartition): Pick<StopPointRecord, 'splitWriters' | 'hasUnknownWriters'> {
   const { recentWriters, lastFetchTimeMs } = of.report ?? {}
   const fromMs = of.pointMs ?? Math.max(0, (lastFetchTimeMs ?? 0) - RECENT_MS)
-  const found = new Map<bigint, SplitWriter>()
-  const lastOffsets = new Map(recentWriters?.writers.map(each => [BigInt(each.producerId), each.lastOffset]))
-  for (const { producerId, firstOffset } of of.log.openTransactions())
-    found.set(producerId, { producerId, lastOffset: lastOffsets.get(producerId) ?? -1, abortedOffset: firstOffset })
-  for (const { producerId: text, lastOffset, timeMs } of recentWriters?.writers.toReversed() ?? []) {
-    const producerId = BigInt(text)
-    if (timeMs >= fromMs && !found.has(producerId)) found.set(producerId, { producerId, lastOffset, abortedOffset: -1 })
-  }
-  const splitWriters = [...found.values()].slice(0, Math.ceil(WRITERS_PER_TOPIC_MAX / of.partitions))
-  const { sinceMs = Number.POSITIVE_INFINITY, endOffset = -1 } = recentWriters ?? {}
+  const { sinceMs = Number.POSITIVE_INFINITY, endOffset = -1, writers = [] } = recentWriters ?? {}
+  const open = new Map(of.log.openTransactions().map(({ producerId, firstOffset }) => [producerId, firstOffset]))
+  const recent = new Map(writers.toReversed().map(writer => [BigInt(writer.producerId), writer]))
+  const found = [...new Set([...open.keys(), ...recent.keys()])].filter(
+    producerId => open.has(producerId) || (recent.get(producerId)?.timeMs ?? 0) >= fromMs,
+  )
+  let idBytes = ID_BYTES_PER_TOPIC_MAX / of.partitions
+  const splitWriters = found
+    .slice(0, Math.ceil(WRITERS_PER_TOPIC_MAX / of.partitions))
+    .map((producerId): SplitWriter => {
+      const { lastOffset = -1, runs, transactionalId } = recent.get(producerId) ?? {}
+      const abortedOffset = open.get(producerId)
+      const firstOffset = runs?.find(({ timeMs }) => timeMs >= fromMs)?.firstOffset ?? abortedOffset
+      idBytes -= Buffer.byteLength(transactionalId ?? '')
+      return {
+        producerId,
+        lastOffset,
+        abortedOffset: abortedOffset ?? -1,
+        firstOffset:
+          firstOffset !== undefined && hasBegunSince(runs, { sinceMs, fromMs })
+            ? Math.min(firstOffset, abortedOffset ?? firstOffset)
+            : undefined,
+        transactionalId: idBytes >= 0 ? transactionalId : undefined,
+      }
+    })
   const isObserved = of.log.state().isEmpty || (sinceMs <= fromMs && endOffset >= of.stopOffset)
   return {
     ...(splitWriters.length > 0 && { splitWriters }),
-    ...((!isObserved || splitWriters.length < found.size) && { hasUnknownWriters: true }),
+    ...((!isObserved || splitWriters.length < found.length) && { hasUnknownWriters: true }),
   }
+}
+
+/** False if the first transaction after `fromMs` may have begun with batches that the node has not seen. */
+function hasBegunSince(runs: RecentWriter['runs'], { sinceMs, fromMs }: { sinceMs: number; fromMs: number }): boolean {
+  if (!runs || sinceMs > fromMs) return false
+  return (
+    fromMs - sinceMs >= TRANSACTION_MS_MAX ||
+    sinceMs === 0 ||
+    runs.some(({ timeMs }) => timeMs > sinceMs && timeMs < fromMs)
+  )
 }

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { array, bool, float64, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
+import { failoverReportFields } from './failover-report-record.ts'
 import type { MirrorRecord } from './mirror-record.ts'
 import { mirrorTopicTable } from './mirror-topic-state.ts'
 import {
@@ -52,9 +53,16 @@ const table = message({
         openTransactions: int32(),
         overlappingProducerIds: list(int64, { versions: '2+' }),
         ofSource: bool({ tag: 0 }),
-        splitWriters: array(struct({ producerId: int64(), lastOffset: float64(), abortedOffset: float64() }), {
-          tag: 1,
-        }),
+        splitWriters: array(
+          struct({
+            producerId: int64(),
+            lastOffset: float64(),
+            abortedOffset: float64(),
+            firstOffset: optionalLong({ tag: 0 }),
+            transactionalId: optionalString({ tag: 1 }),
+          }),
+          { tag: 1 },
+        ),
         hasUnknownWriters: bool({ tag: 2 }),
       }),
     ),
@@ -106,6 +114,7 @@ const table = message({
     retryWindow: optional(struct({ plan: string(), sinceMs: float64() }), { tag: 3 }),
     convertedMs: list(int64, { tag: 4 }),
     recovery: optional(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
+    failoverReport: optional(failoverReportFields, { tag: 6 }),
   },
 })
 
@@ -132,7 +141,7 @@ export function decodeMirrorRecord(
     body,
     version,
   )
-  const { fence, operatorAcls, promoteHold, retryWindow, convertedMs, reversal, ...value } = others
+  const { fence, operatorAcls, promoteHold, retryWindow, convertedMs, reversal, failoverReport, ...value } = others
   const knownAcls = operatorAcls.filter(name => name === 'allow' || name === 'deny')
   const stopping = {
     sinceMs: stoppingSinceMs,
@@ -163,6 +172,7 @@ export function decodeMirrorRecord(
     ...(knownAcls.length > 0 && { operatorAcls: knownAcls }),
     ...(promoteHold && { promoteHold }),
     ...(retryWindow && { retryWindow }),
+    ...(failoverReport && { failoverReport }),
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }
 }

@@ -1,7 +1,9 @@
 /** The record of one mirror topic in `__lockstep_state`: its state, and all that must survive a coordinator change. */
+
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import type { FenceAcl } from '../../ports/index.ts'
+import type { FailoverReportRecord } from './failover-report-record.ts'
 
 /** A partition that does not follow its source any more, and why. */
 export interface PartitionFailure {
@@ -43,6 +45,9 @@ export interface SplitWriter {
   readonly producerId: bigint
   readonly lastOffset: number
   readonly abortedOffset: number
+  /** Its transactions below this offset are whole. Undefined if that is unknown. */
+  readonly firstOffset?: number | undefined
+  readonly transactionalId?: string | undefined
 }
 
 /** The recovery point of the topics of a failover, and whether their groups return to it. */
@@ -208,6 +213,7 @@ export interface MirrorRecord {
   readonly retryWindow?: { readonly plan: string; readonly sinceMs: number }
   /** When a reverse or a restore last made the writable topic a mirror. Absent if that was before release 0.4.0. */
   readonly convertedMs?: number
+  readonly failoverReport?: FailoverReportRecord
   readonly history: readonly StateChange[]
 }
 

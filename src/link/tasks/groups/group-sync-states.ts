@@ -1,5 +1,7 @@
 /** The link coordinator's memory of the offset sync: one row per group and partition. */
 
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { KeyedQueues } from '../../state/keyed-queues.ts'
@@ -44,6 +46,8 @@ export class GroupSyncStates {
   readonly activity = new GroupActivity()
   readonly configs = new GroupConfigsSync()
   readonly points: RecoveryPoints
+  /** By topic id, the source's end offsets that were read after the last sync. */
+  readonly endsAtSync = new Map<Uuid, { readonly ends: readonly PartitionEnd[]; readonly timeMs: number }>()
   readonly #firstCommits = new Map<GroupKind, FirstCommits>()
   /** Kinds of groups that one of the two clusters does not have, and why. */
   readonly missing = new Map<GroupKind, string>()
@@ -66,6 +70,7 @@ export class GroupSyncStates {
   clear(): void {
     this.#groups.clear()
     this.#firstCommits.clear()
+    this.endsAtSync.clear()
     this.configs.clear()
   }
 

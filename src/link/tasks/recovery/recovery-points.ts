@@ -333,7 +333,7 @@ export class RecoveryPoints {
 export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
   state !== 'STOPPED' && isProgressTopic(configs, sourceTopic)
 
-const wasFailedOver = ({ history, stateTimeMs, reversal }: MirrorRecord): boolean =>
+export const wasFailedOver = ({ history, stateTimeMs, reversal }: MirrorRecord): boolean =>
   !reversal && history.some(({ event, timeMs }) => event === 'failover' && timeMs === stateTimeMs)
 
 /** When the source's retention last overtook the mirror. */

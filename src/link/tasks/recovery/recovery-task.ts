@@ -15,6 +15,7 @@ import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import type { GroupSyncStates } from '../groups/group-sync-states.ts'
 import { type SyncTask, taskErrorOf } from '../sync-task.ts'
 import { LostCommits, type SyncedGroups } from './lost-commits.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
@@ -27,7 +28,7 @@ interface RecoveringLink {
   readonly source: SourceCluster
   readonly configs: LinkConfigs
   readonly health: LinkHealth
-  readonly groupStates: SyncedGroups
+  readonly groupStates: SyncedGroups & Pick<GroupSyncStates, 'endsAtSync'>
   readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
   task(name: 'AutoCreateMirror'): SyncTask | undefined
 }
@@ -126,7 +127,11 @@ export class RecoveryTask {
     const query = { source, signal, progress, onEnds: ends.set.bind(ends), onNewTopic }
     this.#errors =
       members.length + topics.length === 0 ? [] : [...errors, ...(await this.#points.begin(members, query))]
-    if (followsSync) await this.#lostCommits.cap(ends, { readMs, signal })
+    if (!followsSync) return
+    const { endsAtSync } = this.#link.groupStates
+    if (ends.size > 0) endsAtSync.clear()
+    for (const [{ topicId }, offsets] of ends) endsAtSync.set(topicId, { ends: offsets, timeMs: readMs })
+    await this.#lostCommits.cap(ends, { readMs, signal })
   }
 
   /**

@@ -1,0 +1,58 @@
+/** `lockstep mirror failover-report`, and the output of `lockstep mirror failover`. */
+import { estimateText } from '../../../rest/schemas/failover-text.ts'
+import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
+import type { CommandAction } from '../../command-row.ts'
+import type { CommandContext } from '../../context.ts'
+import { printData, printText, printWarnings } from '../../output.ts'
+import { counted, dateText } from '../../words.ts'
+import { isRefused, lossOf, printAlterRows } from './alter-rows.ts'
+import { printFailoverSummary, showsSummary } from './failover-summary.ts'
+
+interface Options {
+  readonly link: string
+  readonly details?: boolean
+}
+
+const MOVE_CLIENTS = 'Stop the clients, then change their address to this cluster, then start them.'
+
+const detailsCommand = (link: string): string => `lockstep mirror failover-report --link ${link} --details`
+
+export function printFailover(
+  context: CommandContext,
+  rows: readonly AlterRow[],
+  options: Options & { readonly isDry: boolean },
+): void {
+  const { link, details, isDry } = options
+  if (!showsSummary(context, details) || rows.length === 0) return printDetails(context, rows, isDry)
+  const accepted = rows.filter(row => !isRefused(row))
+  const isAtRisk = accepted.some(row => row.retention_bytes_at_risk)
+  const steps = [
+    accepted.length < rows.length && 'Fix the cause of each refusal, and repeat the command for those topics.',
+    accepted.length > 0 && isDry && 'Stop the clients that still reach the source, and run this without --dry-run.',
+    isAtRisk &&
+      (isDry ? 'Add --keep-retention to keep the old data.' : 'To keep the old data, raise the retention now.'),
+    accepted.length > 0 && !isDry && MOVE_CLIENTS,
+  ]
+  printFailoverSummary(context, rows, {
+    headline: `${isDry ? 'Would fail' : 'Failed'} over ${accepted.length} of ${counted(rows.length, 'topic')} of link "${link}".`,
+    next: steps.filter(Boolean).join(' '),
+    details: isDry || accepted.length === 0 ? 'Add --details.' : detailsCommand(link),
+  })
+}
+
+function printDetails(context: CommandContext, rows: readonly AlterRow[], isDry: boolean): void {
+  printAlterRows(context, rows, isDry)
+  const estimate = estimateText(rows)
+  printWarnings(context, [...lossOf(rows, isDry), ...(estimate ? [`Also repeated: ${estimate}`] : [])])
+}
+
+export const showFailoverReport: CommandAction<Options> = async (context, _args, { link, details }) => {
+  const { time_ms: timeMs, data: rows } = await context.admin.describeFailover(link)
+  if (context.format !== 'human') return printData(context, { time_ms: timeMs, topics: rows })
+  if (timeMs === null) return printText(context.terminal, `No mirror topic of link "${link}" is failed over.`)
+  const headline = `Failed over ${counted(rows.length, 'topic')} of link "${link}" by ${dateText(timeMs)} UTC.`
+  if (!details)
+    return printFailoverSummary(context, rows, { headline, next: MOVE_CLIENTS, details: detailsCommand(link) })
+  printText(context.terminal, `${headline}\n`)
+  printDetails(context, rows, false)
+}

@@ -1,0 +1,102 @@
+/** The result of a failover fits on one screen, and piped output keeps its table. */
+import { doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { ZERO_UUID } from '../core/uuid.ts'
+import { type WarningCode, warningCodes } from '../core/warning-codes.ts'
+import { coded } from '../core/warnings.ts'
+import type { AlterMirrorRow } from '../link/api/engine-api.ts'
+import { FakeEngine, fakeLink, fakeMirror } from '../rest/fakes/fake-engine.ts'
+import { lockstep } from './fakes/run-command.ts'
+
+const LOST = 'Output for records that the groups (billing) have committed may be missing, and is not produced again.'
+
+function engineWith(nameOf: (index: number) => string, codes: readonly WarningCode[]): FakeEngine {
+  const engine = new FakeEngine()
+  engine.links = [fakeLink('west', ZERO_UUID)]
+  engine.rows = Array.from({ length: 20 }, (_, index): AlterMirrorRow => {
+    const name = nameOf(index)
+    const counts = { repeatedRecords: 10, estimatedRepeats: 30 }
+    const producer = {
+      producerId: index,
+      transactionalId: name,
+      partition: 0,
+      firstOffset: 1,
+      lastOffset: 9,
+      abortedOffset: null,
+    }
+    return {
+      mirrorTopicName: name,
+      errorCode: null,
+      errorMessage: null,
+      lags: fakeMirror(name).lags,
+      partitions: [5, null].map((lastKnownLag, partition) => ({
+        partition,
+        endOffset: 9,
+        stopOffset: 9,
+        lastKnownLag,
+        waitingFor: null,
+      })),
+      openTransactions: 1,
+      groupOffsets: [
+        { group: `${name}-a`, state: 'STALE', ageMs: 1, reason: 'the link is UNAVAILABLE', ...counts },
+        { group: `${name}-b`, state: 'IN_USE', ageMs: 1, reason: 'the group has active members' },
+      ],
+      offsetSyncMs: 30_000,
+      retentionBytesAtRisk: 1000,
+      splitTransactions: { producers: [producer], isComplete: true },
+      warnings: [
+        ...codes.flatMap(code => coded(code, `${name} ${'word '.repeat(80)}`)),
+        ...coded('GROUPS_NOT_REWOUND', LOST),
+      ],
+    }
+  })
+  engine.mirrors = engine.rows.map(row => fakeMirror(row.mirrorTopicName, { status: 'STOPPED' }))
+  return engine
+}
+
+const FAILOVER = ['mirror', 'failover', '--pattern', '.*', '--link', 'west', '--force']
+
+test('the summary has totals, names each cause once, and needs at most 25 lines', async () => {
+  const all = Object.keys(warningCodes) as WarningCode[]
+  for (const engine of [
+    engineWith(index => `topic-${index}`, []),
+    engineWith(index => `${index}`.padEnd(249, 't'), all),
+  ])
+    for (const more of [['--dry-run'], ['--wait']]) {
+      const { code, out, err } = await lockstep(engine, [...FAILOVER, ...more], undefined, 80)
+      strictEqual(code, 0, err)
+      const lines = (out + err).trimEnd().split('\n')
+      ok(lines.length <= 25 && lines.every(line => line.length <= 80), out + err)
+      const text = out.replace(/\s+/g, ' ')
+      match(text, /Lost 100 records of .* and 18 more\. An unknown number in 20 partitions\. 20 open transactions\./)
+      match(
+        text,
+        /Repeated 200 records that .* had committed\. About 600 records .* at 5 s instead of 30 s, expect about 100\./,
+      )
+      match(text, /Next .*Stop the clients/)
+      strictEqual(text.split(LOST).length <= 2, true)
+    }
+})
+
+test('a possible loss of output is the first finding, with its groups', async () => {
+  const engine = engineWith(index => `topic-${index}`, ['SCHEMAS', 'FILLERS', 'ACCESS_GAINED', 'REVERSE'])
+  const { out } = await lockstep(engine, FAILOVER, undefined, 80)
+  ok(out.replace(/\s+/g, ' ').includes(`Check - topic-0, topic-1 and 18 more: ${LOST}`), out)
+})
+
+test('--details and piped output have the tables, and only a screen gets new columns', async () => {
+  const engine = engineWith(index => `topic-${index}`, [])
+  const piped = await lockstep(engine, FAILOVER)
+  match(piped.out, /^Mirror Topic Name +Partition/)
+  match(piped.out, /^Producer ID +Topic Name +Partition +Last Offset +Aborted From$/m)
+  doesNotMatch(piped.out, /Lost|about/)
+  match(piped.err, /About 600 records/)
+  const { out, err } = await lockstep(
+    engine,
+    ['mirror', 'failover-report', '--link', 'west', '--details'],
+    undefined,
+    200,
+  )
+  match(out, /^topic-3 +3 +topic-3 +0 +1 +9$/m, out + err)
+  match(out, /10 \+ about 30/)
+})

@@ -1,0 +1,174 @@
+/** Sums up the rows of a failover or its dry run, for the CLI and the web UI. Pure. */
+import { durationText } from '../../core/duration-text.ts'
+import { listed } from '../../core/listed.ts'
+import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
+import type { AlterRow } from './mirrors.ts'
+
+export interface FailoverSummary {
+  readonly lost: string
+  readonly repeated: string
+  /** One for each cause, the most serious first. */
+  readonly risks: readonly Risk[]
+}
+
+export interface Risk {
+  /** A sentence whose length does not depend on the rows, and the affected topics. */
+  readonly brief: string
+  /** The first message of this cause, with its remedy. */
+  readonly full: string
+}
+
+/** What a plan sets. */
+const SHORT_SYNC_MS = 5000
+const NAME_LENGTH_MAX = 30
+/** These can mean that records or output are missing, or that producers cannot start. */
+const FIRST: readonly string[] = [
+  'REFUSED',
+  'WRITES_REFUSED',
+  'RECORDS_LOST',
+  'GROUPS_NOT_REWOUND',
+  'STATE_NOT_REWOUND',
+  'TOPICS_LEFT_BEHIND',
+  'PARTITIONS_OMITTED',
+  'GROUP_SKIPS_RECORDS',
+  'RETENTION_DELETES',
+  'COPY_DAMAGED',
+  'LOCKOUT',
+  'SPLIT_TRANSACTIONS',
+] satisfies (WarningCode | 'REFUSED')[]
+/** The text on repeated records says most of what these say. */
+const LAST: readonly string[] = ['GROUPS_REWOUND', 'GROUPS_NOT_SYNCED', 'ENDS_WITH_MARKER'] satisfies WarningCode[]
+
+export function failoverSummary(rows: readonly AlterRow[], byteText: (bytes: number) => string): FailoverSummary {
+  const accepted = rows.filter(row => !row.error_code)
+  return { lost: lostText(accepted), repeated: repeatedText(accepted), risks: risksOf(rows, byteText) }
+}
+
+function lostText(rows: readonly AlterRow[]): string {
+  const lagOf = (row: AlterRow): number => sum(row.partitions.map(({ last_known_lag: lag }) => lag))
+  const lagging = rows.filter(row => lagOf(row) > 0).sort((a, b) => lagOf(b) - lagOf(a))
+  const unknown = rows.flatMap(row => row.partitions).filter(({ last_known_lag: lag }) => lag === null).length
+  const aborted = sum(rows.map(row => row.open_transactions))
+  const records = counted(sum(lagging.map(lagOf)), 'record')
+  return sentences(
+    lagging.length > 0 && `${records} of ${namesOf(lagging.map(row => row.mirror_topic_name))}.`,
+    unknown > 0 && `An unknown number in ${counted(unknown, 'partition')}.`,
+    aborted > 0 && `${counted(aborted, 'open transaction')}.`,
+    lagging.length + unknown + aborted > 0
+      ? 'Also what the source accepted after its last response.'
+      : 'Only what the source accepted after its last response.',
+  )
+}
+
+function repeatedText(rows: readonly AlterRow[]): string {
+  const offsets = rows.flatMap(row => row.group_offsets ?? [])
+  if (offsets.length === 0) return 'Unknown, because no group offsets are known for these topics.'
+  const groupsWith = (count: (offset: (typeof offsets)[number]) => unknown): string[] => [
+    ...new Set(offsets.filter(count).map(offset => offset.group_id)),
+  ]
+  const rewound = groupsWith(offset => offset.repeated_records)
+  const unknown = groupsWith(
+    ({ repeated_records: known, estimated_repeats: more }) => (known ?? null) === null || (more ?? null) === null,
+  )
+  const records = counted(sum(offsets.map(offset => offset.repeated_records)), 'record')
+  return (
+    sentences(
+      rewound.length > 0 && `${records} that ${namesOf(rewound)} had committed.`,
+      estimateText(rows),
+      unknown.length > 0 && `An unknown number for ${namesOf(unknown)}.`,
+    ) || 'Only what the groups had not committed at the source.'
+  )
+}
+
+/** Undefined if the groups have probably processed nothing after the last sync. */
+export function estimateText(rows: readonly AlterRow[]): string | undefined {
+  const estimate = sum(rows.flatMap(row => row.group_offsets ?? []).map(offset => offset.estimated_repeats))
+  if (estimate === 0) return undefined
+  const syncMs = rows.find(row => row.offset_sync_ms)?.offset_sync_ms ?? 0
+  return sentences(
+    `About ${counted(estimate, 'record')} that groups processed after the last offset sync.`,
+    syncMs > SHORT_SYNC_MS &&
+      `With consumer.offset.sync.ms at ${durationText(SHORT_SYNC_MS)} instead of ${durationText(syncMs)}, expect about ` +
+        `${Math.ceil((estimate * SHORT_SYNC_MS) / syncMs).toLocaleString('en-US')}.`,
+  )
+}
+
+interface Finding {
+  readonly code: string
+  readonly topic: string
+  readonly message: string
+  readonly meaning?: string
+}
+
+function risksOf(rows: readonly AlterRow[], byteText: (bytes: number) => string): Risk[] {
+  const split = rows.flatMap(row => row.split_transactions?.producers ?? [])
+  const producers = [...new Set(split.map(each => each.transactional_id ?? `producer ${each.producer_id}`))]
+  const ofSplit = sentences(
+    producers.length > 0 && `Transactions of ${namesOf(producers)} may be split.`,
+    rows.some(row => row.split_transactions?.is_complete === false) && 'Not all transactional producers are known.',
+  )
+  const atRisk = `The restored retention will soon delete ${byteText(sum(rows.map(row => row.retention_bytes_at_risk)))} of old data.`
+  const findings = rows.flatMap((row): Finding[] => {
+    const topic = row.mirror_topic_name
+    if (row.error_code)
+      return [{ code: 'REFUSED', topic, message: row.error_message ?? '', meaning: 'The failover was refused.' }]
+    const blocked = row.partitions.find(({ waiting_for: what }) => what !== null)?.waiting_for
+    return [
+      ...(row.retention_bytes_at_risk ? [{ code: 'RETENTION_DELETES', topic, message: atRisk }] : []),
+      ...(row.warnings ?? []).map((message, index) => ({
+        code: row.warning_codes?.[index] ?? message,
+        topic,
+        message,
+      })),
+      ...(row.split_transactions ? [{ code: 'SPLIT_TRANSACTIONS', topic, message: ofSplit }] : []),
+      ...(blocked
+        ? [{ code: 'WAITING', topic, message: `Waiting for: ${blocked}`, meaning: 'The failover has to wait.' }]
+        : []),
+      ...(row.health_reasons ?? []).map(({ code, message }) => ({
+        code,
+        topic,
+        message,
+        meaning: `The mirror reports ${code}.`,
+      })),
+    ]
+  })
+  const causes = new Map<string, Finding[]>()
+  for (const finding of findings) {
+    const same = causes.get(finding.code) ?? []
+    causes.set(finding.code, same)
+    same.push(finding)
+  }
+  const rank = (code: string): number =>
+    FIRST.includes(code) ? FIRST.indexOf(code) : FIRST.length + LAST.indexOf(code) + 1
+  return [...causes].sort(([a], [b]) => rank(a) - rank(b)).map(([code, same]) => riskOf(code, same))
+}
+
+function riskOf(code: string, findings: readonly Finding[]): Risk {
+  const topicsOf = (some: readonly Finding[]): string => namesOf([...new Set(some.map(({ topic }) => topic))])
+  const {
+    message = '',
+    meaning = Object.hasOwn(warningCodes, code) ? warningCodes[code as WarningCode] : 'The node reports a warning.',
+  } = findings[0] ?? {}
+  const others = new Set(findings.map(finding => finding.message)).size - 1
+  return {
+    brief: `${topicsOf(findings)}: ${meaning}`,
+    full: sentences(
+      `${topicsOf(findings.filter(finding => finding.message === message))}: ${message.replace(/\.?$/, '.')}`,
+      others > 0 && `The details have ${counted(others, 'similar message')}.`,
+    ),
+  }
+}
+
+const namesOf = (names: readonly string[]): string =>
+  listed(
+    names.map(name => (name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX - 1)}…` : name)),
+    2,
+  )
+
+const sentences = (...all: readonly (string | false | undefined)[]): string => all.filter(Boolean).join(' ')
+
+const sum = (values: readonly (number | null | undefined)[]): number =>
+  values.reduce<number>((total, value) => total + (value ?? 0), 0)
+
+const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`
