@@ -178,8 +178,14 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   deepStrictEqual(await here.offsetsForTimes('trimmed', 0, times), await there.offsetsForTimes('trimmed', 0, times))
   // Retention has run again once it has followed these records.
   await produce('by-size', 200, 40)
-  await eventually(async () => ok((await startOf('by-size')) > 1700))
-  ok((await startOf('by-size')) <= 4200 - 2450)
+  // It deletes whole dropped ranges. A node keeps 99 of them, and merges the smallest two to stay within that number.
+  const limit = 4200 - 2450
+  const rangeMax = Math.ceil((2 * 4200) / 99)
+  await eventually(async () => {
+    const start = await startOf('by-size')
+    ok(start > limit - rangeMax, `by-size starts at ${start}`)
+  })
+  ok((await startOf('by-size')) <= limit)
   deepStrictEqual(await stateOf(here, 'by-time'), await stateOf(there, 'by-time'))
   strictEqual((await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])).outcome, 'EQUAL')
   for (const topic of topics) await here.deleteTopic(topic)
