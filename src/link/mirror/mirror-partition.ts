@@ -35,8 +35,8 @@ import {
   truncateToBrokers,
   truncateToSource,
 } from './partition/repairs.ts'
+import type { TransactionalIds } from './partition/transactional-ids.ts'
 import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
-import type { TransactionalIds } from './transactional-ids.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */
 export type TransientTopicError = Extract<

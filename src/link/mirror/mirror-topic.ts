@@ -27,8 +27,8 @@ import { PartitionPipeline } from './partition/partition-pipeline.ts'
 import { PartitionWatch } from './partition/partition-watch.ts'
 import { ProgressGate } from './partition/progress-gate.ts'
 import { sourceTimestampAt } from './partition/source-timestamp.ts'
+import type { TransactionalIds } from './partition/transactional-ids.ts'
 import type { RecoveryHolds } from './recovery-holds.ts'
-import type { TransactionalIds } from './transactional-ids.ts'
 import { TransientErrors } from './transient-errors.ts'
 
 export interface MirrorTopicOptions {

@@ -4,7 +4,7 @@
  */
 import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
 import type { RecentWriters, TransactionRun } from '../../api/node-api.ts'
-import type { ProducerName, TransactionalIds } from '../transactional-ids.ts'
+import type { ProducerName, TransactionalIds } from './transactional-ids.ts'
 import type { VerifiedBatches } from './verify-batches.ts'
 
 const WRITERS_MAX = 100

@@ -1,12 +1,12 @@
 /** The link coordinator's memory of the offset sync: one row per group and partition. */
 
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { KeyedQueues } from '../../state/keyed-queues.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { RecoveryPoints } from '../recovery/recovery-points.ts'
+import type { DatedEnds } from '../recovery/source-ends.ts'
 import { FirstCommits } from './first-commits.ts'
 import { GroupActivity } from './group-activity.ts'
 import { GroupConfigsSync } from './group-configs-sync.ts'
@@ -47,7 +47,7 @@ export class GroupSyncStates {
   readonly configs = new GroupConfigsSync()
   readonly points: RecoveryPoints
   /** By topic id, the source's end offsets that were read after the last sync. */
-  readonly endsAtSync = new Map<Uuid, { readonly ends: readonly PartitionEnd[]; readonly timeMs: number }>()
+  readonly endsAtSync = new Map<Uuid, DatedEnds>()
   readonly #firstCommits = new Map<GroupKind, FirstCommits>()
   /** Kinds of groups that one of the two clusters does not have, and why. */
   readonly missing = new Map<GroupKind, string>()

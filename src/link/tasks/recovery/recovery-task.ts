@@ -15,11 +15,10 @@ import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import type { GroupSyncStates } from '../groups/group-sync-states.ts'
 import { type SyncTask, taskErrorOf } from '../sync-task.ts'
 import { LostCommits, type SyncedGroups } from './lost-commits.ts'
 import { isFollowedProgress, type Offsets, type RecoveryPoints } from './recovery-points.ts'
-import { readSourceEnds } from './source-ends.ts'
+import { type DatedEnds, readSourceEnds } from './source-ends.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'linkChanges' | 'clock'>
 
@@ -28,7 +27,7 @@ interface RecoveringLink {
   readonly source: SourceCluster
   readonly configs: LinkConfigs
   readonly health: LinkHealth
-  readonly groupStates: SyncedGroups & Pick<GroupSyncStates, 'endsAtSync'>
+  readonly groupStates: SyncedGroups & { readonly endsAtSync: Map<Uuid, DatedEnds> }
   readonly autoCreation: Pick<AutoCreation, 'settlesInMs'>
   task(name: 'AutoCreateMirror'): SyncTask | undefined
 }

@@ -8,6 +8,12 @@ import { type SourceCluster, SourceError } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { taskErrorOf } from '../sync-task.ts'
 
+export interface DatedEnds {
+  /** Index = partition. */
+  readonly ends: readonly PartitionEnd[]
+  readonly timeMs: number
+}
+
 interface SourceEndsQuery extends EndsQuery {
   readonly source: SourceCluster
   /** Called for each topic as soon as it is read, so that a slow one holds up no other. Index = partition. */

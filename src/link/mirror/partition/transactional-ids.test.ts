@@ -1,7 +1,7 @@
 /** The lookup of transactional ids is paced, and survives a failed coordinator. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualClock } from '../../core/fakes/manual-clock.ts'
+import { ManualClock } from '../../../core/fakes/manual-clock.ts'
 import { TransactionalIds } from './transactional-ids.ts'
 
 test('each producer is looked up once, and again a minute after a failure', async () => {
