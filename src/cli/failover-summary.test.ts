@@ -91,12 +91,19 @@ test('--details and piped output have the tables, and only a screen gets new col
   match(piped.out, /^Producer ID +Topic Name +Partition +Last Offset +Aborted From$/m)
   doesNotMatch(piped.out, /Lost|about/)
   match(piped.err, /About 600 records/)
-  const { out, err } = await lockstep(
-    engine,
-    ['mirror', 'failover-report', '--link', 'west', '--details'],
-    undefined,
-    200,
-  )
+  const { out, err } = await lockstep(engine, ['mirror', 'failover-report', '--link', 'west', '--details'])
   match(out, /^topic-3 +3 +topic-3 +0 +1 +9$/m, out + err)
   match(out, /10 \+ about 30/)
+})
+
+test('a topic without a mirror counts as lost, and a group that needs a reset comes first', async () => {
+  const engine = engineWith(index => `topic-${index}`, [])
+  const recovery = { timeMs: 1, isUsed: true, heldBackBy: ['topic-1', 'new (no mirror)'] }
+  engine.rows = engine.rows.map((row, index) => ({
+    ...row,
+    recovery,
+    warnings: [...(row.warnings ?? []), ...coded('GROUPS_NEED_RESET', index === 19 && 'Reset "billing" to 100.')],
+  }))
+  const text = (await lockstep(engine, FAILOVER, undefined, 80)).out.replace(/\s+/g, ' ')
+  match(text, /Possibly records of new \(no mirror\)\..* Check - topic-19: Reset "billing" to 100\./)
 })

@@ -76,7 +76,7 @@ test('waiting ends with the topics that fail, and says so', async t => {
   strictEqual(late.code, 1)
   match(
     late.err,
-    /^Warning: The failover left at least 1,234 records of 1 topic unmirrored\.\norders: ACTIVE\nError: after 0.001 s these topics are not STOPPED: orders\nHint: The action continues .* describe orders --link west\n$/,
+    /^Warning: The failover left at least 1,234 records of 1 topic unmirrored\.\nWarning: Also repeated: About 540 .*\norders: ACTIVE\nError: after 0.001 s these topics are not STOPPED: orders\nHint: The action continues .* describe orders --link west\n$/,
   )
   strictEqual((await lockstepAt(url, ['mirror', 'failover', 'x', '--link', 'west', '--wait=soon'])).code, 2)
 })

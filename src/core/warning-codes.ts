@@ -46,6 +46,8 @@ export const warningCodes = {
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
   STATE_NOT_REWOUND: "The state of a Kafka Streams application can be ahead of its group's offsets.",
   GROUPS_NOT_REWOUND: 'Some groups do not return to the recovery point, so their output may be missing.',
+  GROUPS_NEED_RESET: 'Some groups are in use on this cluster, and their output may be missing until you reset them.',
+  UNREPLICATED_UNKNOWN: 'The recovery point does not cover output that the source had not replicated.',
   // Access
   LOCKOUT: 'A resource that needs, or may need, no ACL at the source is closed at the destination.',
   ACCESS_LOST: 'A principal has a permission at the source that it lacks at the destination.',

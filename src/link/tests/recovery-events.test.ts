@@ -213,6 +213,35 @@ test('a source that reports only its high watermarks still has recovery points, 
   fixture.work(50)
   await fixture.pass(35)
   await lag(fixture)
+  await fixture.start()
   match(warnings(await fixture.failOver()), /acknowledged with acks=1 may be missing/)
   equal(fixture.offsetOf(), 150)
+})
+
+for (const restarts of [false, true])
+  test(`a conflict that a sync has seen is named with its offset${restarts ? ', also after a restart' : ''}`, async () => {
+    const fixture = await RecoveryFixture.start({}, ['billing-seen-changelog'])
+    fixture.write('orders', 299)
+    await fixture.mirrorAll()
+    fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 399, metadata: '' }])
+    await lag(fixture)
+    if (restarts) await fixture.start()
+    for (const validateOnly of [true, false]) {
+      const text = warnings(await fixture.failOver({ validateOnly }, ['orders', 'invoices', 'billing-seen-changelog']))
+      match(text, /output may be missing.*"billing" to 100 in partition 0/)
+      match(text, /state of the Kafka Streams application "billing"/)
+    }
+  })
+
+test('a group with members is named if its output is past the rewind limit', async () => {
+  const fixture = await RecoveryFixture.start(LIMIT)
+  fixture.source.stalled.add('invoices')
+  fixture.work(100)
+  await fixture.pass(240, 30)
+  fixture.work(200)
+  await fixture.pass(35)
+  Object.assign(fixture.cluster.groups.get('billing') ?? {}, { hasMembers: true })
+  await fixture.pass(35)
+  fixture.loseSource()
+  match(warnings(await fixture.failOver()), /groups \(billing\) have committed may be missing/)
 })

@@ -26,6 +26,7 @@ const FIRST: readonly string[] = [
   'REFUSED',
   'WRITES_REFUSED',
   'RECORDS_LOST',
+  'GROUPS_NEED_RESET',
   'GROUPS_NOT_REWOUND',
   'STATE_NOT_REWOUND',
   'TOPICS_LEFT_BEHIND',
@@ -49,12 +50,18 @@ function lostText(rows: readonly AlterRow[]): string {
   const lagging = rows.filter(row => lagOf(row) > 0).sort((a, b) => lagOf(b) - lagOf(a))
   const unknown = rows.flatMap(row => row.partitions).filter(({ last_known_lag: lag }) => lag === null).length
   const aborted = sum(rows.map(row => row.open_transactions))
+  // A topic can lack records without a known lag, for example because it has no mirror.
+  const named = new Set(lagging.map(row => row.mirror_topic_name))
+  const others = [...new Set(rows.flatMap(row => row.recovery_point?.held_back_by ?? []))].filter(
+    name => !named.has(name),
+  )
   const records = counted(sum(lagging.map(lagOf)), 'record')
   return sentences(
-    lagging.length > 0 && `${records} of ${namesOf(lagging.map(row => row.mirror_topic_name))}.`,
+    lagging.length > 0 && `${records} of ${namesOf([...named])}.`,
     unknown > 0 && `An unknown number in ${counted(unknown, 'partition')}.`,
+    others.length > 0 && `Possibly records of ${namesOf(others)}.`,
     aborted > 0 && `${counted(aborted, 'open transaction')}.`,
-    lagging.length + unknown + aborted > 0
+    lagging.length + others.length + unknown + aborted > 0
       ? 'Also what the source accepted after its last response.'
       : 'Only what the source accepted after its last response.',
   )

@@ -54,5 +54,6 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
   if (!details)
     return printFailoverSummary(context, rows, { headline, next: MOVE_CLIENTS, details: detailsCommand(link) })
   printText(context.terminal, `${headline}\n`)
-  printDetails(context, rows, false)
+  // This command has no released shape, so a file gets the columns of a screen.
+  printDetails({ ...context, terminal: { ...context.terminal, outIsScreen: true } }, rows, false)
 }

@@ -41,11 +41,15 @@ const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHE
 export async function reportRecovery(context: Context, linkId: Uuid, plan: RecoveryPlan): Promise<RowReport> {
   const { request, choice, heldBackBy, offsets, trailing } = plan
   const isUncovered = ({ latest }: SyncedOffset): boolean => latest.sinceMs >= (choice?.pointMs ?? 0)
-  const { inUse, conflicts } = await foreignGroups(context, choice?.rewinds ? offsets.filter(isUncovered) : [])
+  const runtime = context.runtime(linkId)
+  // The link stops recording the source's commits for such a group, so its record looks covered.
+  const wasForeign = ({ group, own }: SyncedOffset): boolean =>
+    FOREIGN_STATES.has(runtime?.groupStates.of(group, placeText(own))?.state ?? '')
+  const suspects = offsets.filter(offset => wasForeign(offset) || (choice?.rewinds && isUncovered(offset)))
+  const { inUse, conflicts, read } = await foreignGroups(context, suspects)
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
   const warn = recoveryWarner(plan)
-  const runtime = context.runtime(linkId)
   const offsetSyncMs = runtime?.configs.must('consumer.offset.sync.ms')
   const recovery = {
     timeMs: choice?.pointMs ?? null,
@@ -62,7 +66,10 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
       inUse.has(offset.group) || foreign.has(offset.group) || isConflict(offset)
     // The stop lowers each offset of an idle group that is still the link's, although others are not.
     const left = all
-      .filter(offset => inUse.has(offset.group) || isConflict(offset))
+      .filter(
+        offset =>
+          inUse.has(offset.group) || isConflict(offset) || (foreign.has(offset.group) && !read.has(offset.group)),
+      )
       .map(offset => ({
         ...offset,
         hereOffset: conflicts.get(`${offset.group} ${placeText(offset.own)}`) ?? offset.own.offset,
@@ -93,7 +100,7 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
       }),
     )
     const mayExpire = trailing.has(record.mirrorTopic) && (row.retentionBytesAtRisk ?? 0) > 0
-    const warnings = [...warn({ record, offsets: own, foreign: left, mayExpire }), ...(row.warnings ?? [])]
+    const warnings = [...warn({ record, all, offsets: own, foreign: left, mayExpire }), ...(row.warnings ?? [])]
     // The list of split transactions begins at the recovery point, and a topic that it leaves out lacks earlier ones.
     const split = plan.givenUp &&
       row.splitTransactions && { splitTransactions: { ...row.splitTransactions, isComplete: false } }
@@ -209,6 +216,7 @@ function endAtSync(
 
 /** What a failover leaves alone: the groups that have members here, and the offsets that a local client has committed. */
 async function foreignGroups({ destination, clock }: Context, offsets: readonly SyncedOffset[]) {
+  const read = new Set<string>()
   const inUse = new Set<string>()
   /** By group and partition. */
   const conflicts = new Map<string, number>()
@@ -216,6 +224,7 @@ async function foreignGroups({ destination, clock }: Context, offsets: readonly 
     inWaves([...Map.groupBy(offsets, ({ group }) => group)], async ([group, synced]) => {
       const found = synced[0] && (await kindOf(synced[0].latest).here(destination, group))
       if (found?.kind !== 'offsets') return
+      read.add(group)
       if (found.hasMembers) inUse.add(group)
       const written = new Map(synced.map(({ own }) => [placeText(own), [own.offset, own.previousOffset]]))
       for (const here of found.offsets)
@@ -223,5 +232,5 @@ async function foreignGroups({ destination, clock }: Context, offsets: readonly 
           conflicts.set(`${group} ${placeText(here)}`, here.offset)
     })
   await withDeadline(clock, READ_MS, readAll).catch(() => {})
-  return { inUse, conflicts }
+  return { inUse, conflicts, read }
 }

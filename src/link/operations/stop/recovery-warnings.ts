@@ -13,6 +13,7 @@ import type { RecoveryPlan, SyncedOffset } from './plan-recovery.ts'
 
 export interface RecoveredTopic {
   readonly record: MirrorRecord
+  readonly all: readonly SyncedOffset[]
   /** The offsets that the link sets. `resumesAt` is undefined for one that stays at its latest commit. */
   readonly offsets: readonly (SyncedOffset & { readonly resumesAt: number | undefined })[]
   /** The offsets that the link leaves alone, because a client of this cluster has the group or has committed. */
@@ -40,34 +41,38 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
   const ofNewer = newer.length > 0 && `These mirrors are newer than the recovery point: ${listed(newer)}.`
   const changelogs = mirrors.flatMap(({ sourceTopic }) => (sourceTopic.endsWith('-changelog') ? sourceTopic : []))
   // Kafka Streams names its group and its internal topics after its application.id.
-  const stateWarnings = ({ offsets }: RecoveredTopic): string[] =>
-    [...new Set(offsets.map(({ group }) => group))]
+  const stateWarnings = ({ all }: RecoveredTopic): string[] =>
+    [...new Set(all.map(({ group }) => group))]
       .filter(group => changelogs.some(name => name.startsWith(`${group.slice(plan.groupPrefix.length)}-`)))
       .map(stateWarning)
   return topic => {
-    const ofForeign = coded('GROUPS_NOT_REWOUND', choice?.rewinds && foreignWarning(topic, pointMs))
-    if (topic.offsets.length === 0) return ofForeign
-    const exposed = topic.offsets.filter(({ latest }) => latest.sinceMs >= (givenUp?.sinceMs ?? 0))
+    if (topic.all.length === 0) return []
+    // The link does not know the latest commit of a group that it leaves alone.
+    const foreign = new Set(topic.foreign.map(({ group }) => group))
+    const since = (timeMs: number): SyncedOffset[] =>
+      topic.all.filter(({ group, latest }) => latest.sinceMs >= timeMs || foreign.has(group))
+    const exposed = since(givenUp?.sinceMs ?? 0)
+    const unprotected = choice?.rewinds ? [] : since(pointMs)
     const uncovered = { ...topic, offsets: topic.offsets.filter(({ latest }) => latest.sinceMs >= pointMs) }
     const isRewound = choice?.rewinds && uncovered.offsets.length > 0
     const gaps = [...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
     const unrewound = coded(
       'GROUPS_NOT_REWOUND',
-      !choice?.rewinds && uncovered.offsets.length > 0 && latestWarning(plan, cause, riskOf(uncovered.offsets)),
+      unprotected.length > 0 && latestWarning(plan, cause, riskOf(unprotected)),
       givenUp &&
         exposed.length > 0 &&
         `The recovery point leaves out these topics, which are more than ${durationText(rewindMaxMs)} behind (${REWIND_KEY}): ${listed(givenUp.topics)}. ${riskOf(exposed)}`,
-      gaps.length > 0 && `${gaps.join(' ')} ${riskOf(topic.offsets)}`,
+      gaps.length > 0 && `${gaps.join(' ')} ${riskOf(topic.all)}`,
       choice?.rewinds && boundedWarning(topic, pointMs),
-      choice && plan.omitsUnreplicated && UNREPLICATED,
       stoppedBefore &&
-        topic.offsets.some(({ latest }) => latest.sinceMs >= stoppedBefore.pointMs) &&
+        since(stoppedBefore.pointMs).length > 0 &&
         `An earlier failover left out records of these topics: ${listed(stoppedBefore.topics)}. ` +
           'Groups produce such output again only if the request names those topics too.',
     )
     return [
-      ...ofForeign,
+      ...coded('GROUPS_NEED_RESET', choice?.rewinds && foreignWarning(topic, pointMs)),
       ...unrewound,
+      ...coded('UNREPLICATED_UNKNOWN', choice && plan.omitsUnreplicated && UNREPLICATED),
       ...coded('STATE_NOT_REWOUND', ...stateWarnings(topic)),
       ...(isRewound ? rewindWarnings(uncovered, { pointMs, cause }) : []),
     ]

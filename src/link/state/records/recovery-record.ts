@@ -7,7 +7,7 @@ import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { array, int32, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
-import { long, longs } from './stored-fields.ts'
+import { long, longs, optionalLong } from './stored-fields.ts'
 
 /** A read of the source's log end offsets. It is a recovery point of the mirrors that hold those offsets. */
 export interface RecoveryRound {
@@ -23,6 +23,8 @@ export interface RecoveryRecord {
   readonly rounds: readonly RecoveryRound[]
   /** By topic id, how far each partition of a progress topic may be mirrored. */
   readonly progress: ReadonlyMap<Uuid, readonly PartitionEnd[]>
+  /** The last round for which the source reported only its high watermarks. */
+  readonly refusedMs?: number | undefined
 }
 
 export const ROUNDS_MAX = 16
@@ -38,10 +40,11 @@ const table = message({
     // Bit n of `rounds` is set if the topic lacks round n.
     lagging: array(struct({ topicId: uuid(), rounds: int32() })),
     progress: array(struct({ topicId: uuid(), ends: array(struct({ offset: long(), leaderEpoch: int32() })) })),
+    refusedMs: optionalLong({ tag: 0 }),
   },
 })
 
-export function encodeRecovery({ rounds, progress }: RecoveryRecord): Buffer {
+export function encodeRecovery({ rounds, progress, refusedMs }: RecoveryRecord): Buffer {
   const masks = new Map<Uuid, number>()
   for (const [index, { lagging }] of rounds.entries())
     for (const topicId of lagging) masks.set(topicId, (masks.get(topicId) ?? 0) | (1 << index))
@@ -49,13 +52,14 @@ export function encodeRecovery({ rounds, progress }: RecoveryRecord): Buffer {
     timesMs: rounds.map(({ timeMs }) => timeMs),
     lagging: [...masks].map(([topicId, mask]) => ({ topicId, rounds: mask })),
     progress: [...progress].map(([topicId, ends]) => ({ topicId, ends })),
+    refusedMs,
   }
   return table.encode(value, recoveryVersion)
 }
 
 /** Throws DecodeError. */
 export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
-  const { timesMs, lagging, progress } = table.decode(body, recoveryVersion)
+  const { timesMs, lagging, progress, refusedMs } = table.decode(body, recoveryVersion)
   return {
     linkId,
     rounds: timesMs.map((timeMs, index) => ({
@@ -63,5 +67,6 @@ export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
       lagging: new Set(lagging.filter(({ rounds }) => rounds & (1 << index)).map(({ topicId }) => topicId)),
     })),
     progress: new Map(progress.map(({ topicId, ends }) => [topicId, ends])),
+    ...(refusedMs !== undefined && { refusedMs }),
   }
 }

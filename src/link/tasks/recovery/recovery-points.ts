@@ -68,6 +68,7 @@ interface Term {
   /** `renewal`: only the time has moved. */
   unsaved: 'nothing' | 'renewal' | 'change'
   savedMs: number
+  refusedMs: number | undefined
 }
 
 /** An idle link stores its recovery point this often. After a restart, the age is too high by at most this. */
@@ -82,7 +83,6 @@ export class RecoveryPoints {
   readonly #unmirrored: UnmirroredTopics
   readonly #idle: IdleTransactions
   #term: Term | undefined
-  #refusedMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: Parts, { linkId, configs, reportOf, selectedTopics }: PointsOptions) {
     this.#parts = parts
@@ -127,7 +127,7 @@ export class RecoveryPoints {
 
   /** True if the source has reported only its high watermarks for this round, or for a later one. */
   omitsUnreplicated(pointMs: number): boolean {
-    return this.#refusedMs >= pointMs
+    return (this.#current.refusedMs ?? -1) >= pointMs
   }
 
   /** True if a mirror may yet reach a round. */
@@ -169,7 +169,7 @@ export class RecoveryPoints {
       // A record that was acknowledged with acks=1 can lie above the high watermark.
       includesUnreplicated: true,
       onRefusal: () => {
-        this.#refusedMs = round.timeMs
+        term.refusedMs = round.timeMs
       },
       onEnds: (record, offsets) => {
         onEnds?.(record, offsets)
@@ -270,7 +270,12 @@ export class RecoveryPoints {
     for (const topicId of term.progress.keys())
       if (![...desired.mirrorsOfTopic(topicId)].some(record => isFollowedProgress(configs, record)))
         term.progress.delete(topicId)
-    const record = recoveryStateRecord({ linkId: this.#linkId, rounds: term.rounds, progress: term.progress })
+    const record = recoveryStateRecord({
+      linkId: this.#linkId,
+      rounds: term.rounds,
+      progress: term.progress,
+      refusedMs: term.refusedMs,
+    })
     term.unsaved = 'nothing'
     term.savedMs = nowMs
     await linkChanges.append(this.#linkId, [record]).catch(error => {
@@ -306,7 +311,7 @@ export class RecoveryPoints {
   get #current(): Term {
     const { desired, journal, coordinates } = this.#parts
     if (coordinates() && this.#term && this.#term.term === journal.term) return this.#term
-    const { rounds = [], progress = [] } = desired.recovery(this.#linkId) ?? {}
+    const { rounds = [], progress = [], refusedMs } = desired.recovery(this.#linkId) ?? {}
     const loaded: Term = {
       term: journal.term,
       rounds: rounds.map(({ timeMs, lagging }) => {
@@ -324,6 +329,7 @@ export class RecoveryPoints {
       changedMs: 0,
       unsaved: 'nothing',
       savedMs: Number.NEGATIVE_INFINITY,
+      refusedMs,
     }
     this.#term = coordinates() ? loaded : undefined
     return loaded
