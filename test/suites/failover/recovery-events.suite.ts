@@ -1,0 +1,319 @@
+/**
+ * Routine events on a link, against Apache Kafka. Each has its own link and a job that reads 400 orders and writes
+ * invoices. The source is killed once. A failover must then protect the job, or warn of it by name.
+ */
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { after, before, type TestContext, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { LinkData } from '../../../src/rest/schemas/links.ts'
+import type { AlterMirrorsResponse, AlterRow, FailoverReportData } from '../../../src/rest/schemas/mirrors.ts'
+import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePorts } from '../../support/free-port.ts'
+import { JavaDriver } from '../../support/java/driver.ts'
+import { KafkaCluster } from '../../support/kafka/cluster.ts'
+import { startJoinedNode } from '../../support/kafka/joined-node.ts'
+import { Opened } from '../../support/opened.ts'
+import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
+import { type LaggingLine, startLaggingLine } from '../../support/recovery/lagging-line.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import { kafkaSide, type ModeDestination, startClientMode } from '../../support/scenarios/both-modes.ts'
+import { startSourceBehind } from '../../support/scenarios/distant-source.ts'
+import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import type { TopicSide } from '../../support/scenarios/topic-side.ts'
+
+const skip = skipWithout('java')
+const POLL = { intervalMs: 500 }
+const REWIND_MS = 30_000
+const opened = new Opened()
+let source: TopicSide
+let bootstrap: string
+let line: LaggingLine
+let destinations: readonly ModeDestination[] = []
+
+const everywhere = (work: (destination: ModeDestination) => Promise<unknown>) => Promise.all(destinations.map(work))
+const prefixed = (key: string, name: string) =>
+  JSON.stringify({ [key]: [{ name, patternType: 'PREFIXED', filterType: 'INCLUDE' }] })
+
+const commit = (side: TopicSide, group: string, offsets: Record<string, number>) =>
+  eventually(async () => {
+    doesNotMatch(JSON.stringify(await side.call('admin-groups', { op: 'alter-offsets', group, offsets })), /error/i)
+  }, POLL)
+
+const offsetOf = async (side: TopicSide, group: string, topic: string) =>
+  (await side.call<Record<string, number[] | undefined>>('admin-groups', { op: 'offsets', group }))[`${topic}-0`]?.[0]
+
+/** Its link and its group have its name, and its topics begin with it. */
+class Job {
+  readonly name: string
+  #orders = 0
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** The job has processed 100 orders, and the recovery point covers that. */
+  async start(more: readonly string[] = [], configs: Record<string, string> = {}) {
+    const { name } = this
+    const topics = ['orders', 'invoices', ...more].map(topic => `${name}-${topic}`)
+    for (const topic of topics) await source.createTopic(topic)
+    const syncing = {
+      'consumer.offset.sync.enable': 'true',
+      'consumer.offset.sync.ms': '2000',
+      'consumer.offset.group.filters': prefixed('groupFilters', name),
+    }
+    await everywhere(async ({ node }) => {
+      const link = await MirrorLink.create(node, name, { bootstrap, configs: { ...syncing, ...configs } })
+      for (const topic of topics) await link.mirror(topic)
+    })
+    await this.work(100)
+    await this.isCovered()
+  }
+
+  /** Resolves when the commit is synced. */
+  async work(count: number, output = 'invoices') {
+    const { name } = this
+    for (const topic of ['orders', output]) await source.produce(`${name}-${topic}`, { generate: { count } })
+    this.#orders += count
+    await commit(source, name, { [`${name}-orders-0`]: this.#orders })
+    await everywhere(({ side }) => eventually(async () => equal(await this.offsetAt(side), this.#orders), POLL))
+  }
+
+  isCovered = (topics?: readonly string[]) =>
+    everywhere(({ node }) =>
+      awaitRecoveryPoint(
+        node.rest,
+        this.name,
+        topics?.map(topic => `${this.name}-${topic}`),
+      ),
+    )
+
+  async withhold(topic: string) {
+    line.withheld.add(`${(await eventually(() => source.describe(`${this.name}-${topic}`))).id}-0`)
+  }
+
+  /** The job processes 300 more orders, whose output is not mirrored. */
+  async lag(output = 'invoices') {
+    await this.withhold(output)
+    await this.work(300, output)
+  }
+
+  offsetAt = (side: TopicSide) => offsetOf(side, this.name, `${this.name}-orders`)
+
+  async failOver({ node }: ModeDestination, query = ''): Promise<AlterRow[]> {
+    const path = `/links/${this.name}/mirrors:failover${query}`
+    const { data } = (await node.rest.call('POST', path, { mirror_topic_name_pattern: '.*' })) as AlterMirrorsResponse
+    for (const row of data) equal(row.error_message, null, row.mirror_topic_name)
+    return data
+  }
+}
+
+const warningsOf = (rows: readonly AlterRow[]) => rows.flatMap(row => row.warnings).join('\n')
+const autoCreating = (prefix: string) => ({
+  'auto.create.mirror.topics.enable': 'true',
+  'auto.create.mirror.topics.filters': prefixed('topicFilters', prefix),
+})
+
+interface Event {
+  readonly title: string
+  readonly happen: (job: Job) => Promise<void>
+  readonly check: (job: Job, at: ModeDestination, t: TestContext) => Promise<void>
+}
+
+const resumesAt = (offset: number) => async (job: Job, at: ModeDestination) => {
+  doesNotMatch(warningsOf(await job.failOver(at)), /may be missing/)
+  equal(await job.offsetAt(at.side), offset)
+}
+
+const namesItsOffsets = async (job: Job, at: ModeDestination) => {
+  for (const query of ['?validate_only=true', ''])
+    match(warningsOf(await job.failOver(at, query)), RegExp(`may be missing.*"${job.name}" to 100 in partition 0`))
+}
+
+const EVENTS: Record<string, Event> = {
+  fresh: {
+    title: 'a new topic gets its mirror promptly, and holds the point back',
+    async happen(job) {
+      await job.start([], autoCreating('fresh-new'))
+      await source.createTopic('fresh-new')
+      await job.lag('new')
+      await everywhere(({ side }) => eventually(() => side.describe('fresh-new'), POLL))
+    },
+    async check(job, at) {
+      await job.failOver(at)
+      equal(await job.offsetAt(at.side), 100)
+    },
+  },
+  taken: {
+    title: 'a topic whose name is taken holds the point back',
+    async happen(job) {
+      await everywhere(({ side }) => side.createTopic('taken-new'))
+      await job.start([], autoCreating('taken-new'))
+      await source.createTopic('taken-new')
+      await job.work(300, 'new')
+      await everywhere(({ node }) =>
+        eventually(async () => {
+          const { recovery_point: point } = (await node.rest.call('GET', '/links/taken')) as LinkData
+          deepEqual(point?.held_back_by, ['taken-new (no mirror)'])
+        }, POLL),
+      )
+    },
+    check: resumesAt(100),
+  },
+  deleted: {
+    title: 'a deleted topic holds nothing back',
+    async happen(job) {
+      await job.start(['clicks'])
+      await source.deleteTopic('deleted-clicks')
+      await job.work(50)
+      await job.isCovered()
+      await job.lag()
+    },
+    check: resumesAt(150),
+  },
+  stale: {
+    title: 'a topic past the rewind limit is named, and the others keep their point',
+    async happen(job) {
+      await job.start(['clicks'], { 'consumer.offset.rewind.max.ms': String(REWIND_MS) })
+      await job.withhold('clicks')
+      await source.produce('stale-clicks', { generate: { count: 5 } })
+      await job.work(50)
+      await delay(REWIND_MS)
+      await job.isCovered(['orders', 'invoices'])
+      await job.lag()
+    },
+    async check(job, at) {
+      match(warningsOf(await job.failOver(at)), /leaves out these topics, .*: stale-clicks\. Output .* \(stale\)/)
+      equal(await job.offsetAt(at.side), 150)
+    },
+  },
+  early: {
+    title: 'a group with an early member gets the offsets to reset to',
+    happen: job => job.start().then(() => job.lag()),
+    async check(job, at, t) {
+      const kafka = retryingKafkaJs(at.side.bootstrap)
+      const consumer = kafka.consumer({ groupId: job.name, maxWaitTimeInMs: 200 })
+      t.after(() => consumer.disconnect())
+      await consumer.subscribe({ topics: ['early-orders'] })
+      const joined = new Promise(resolve => consumer.on(consumer.events.GROUP_JOIN, resolve))
+      await consumer.run({ autoCommit: false, eachMessage: async () => {} })
+      await joined
+      await namesItsOffsets(job, at)
+    },
+  },
+  conflict: {
+    title: 'a group that has committed here gets the offsets to reset to',
+    happen: job => job.start().then(() => job.lag()),
+    async check(job, at) {
+      await commit(at.side, job.name, { 'conflict-orders-0': 399 })
+      await namesItsOffsets(job, at)
+    },
+  },
+  state: {
+    title: 'a Streams application is warned of its state, and the report is stored',
+    happen: job => job.start(['seen-changelog']).then(() => job.lag()),
+    async check(job, at) {
+      const rows = await job.failOver(at)
+      match(warningsOf(rows), /state of the Kafka Streams application "state" does not return/)
+      const { data } = (await at.node.rest.call('GET', '/links/state/failover-report')) as FailoverReportData
+      equal(warningsOf(data), warningsOf(rows))
+      equal(data.find(row => row.mirror_topic_name === 'state-orders')?.group_offsets[0]?.repeated_records, 300)
+    },
+  },
+  idle: {
+    title: 'an open transaction of another producer rewinds nothing',
+    async happen(job) {
+      await job.start(['audit'])
+      const transaction = { id: 'auditor', end: 'open' } as const
+      const properties = { 'transaction.timeout.ms': '900000' }
+      await source.produce('idle-audit', { generate: { count: 5 }, transaction, properties })
+      await job.work(300)
+      await job.isCovered()
+    },
+    check: resumesAt(400),
+  },
+  quiet: {
+    title: 'a group that began at the latest offset does not return to old records',
+    async happen(job) {
+      await job.start(['rare'])
+      await source.produce('quiet-rare', { generate: { count: 500, timestamp: Date.now() - 3 * 86_400_000 } })
+      await job.isCovered()
+      await job.lag()
+      await source.produce('quiet-rare', { generate: { count: 1 } })
+      await commit(source, 'quiet-late', { 'quiet-rare-0': 501 })
+      await everywhere(({ side }) =>
+        eventually(async () => equal(await offsetOf(side, 'quiet-late', 'quiet-rare'), 501), POLL),
+      )
+    },
+    async check(job, at) {
+      await job.failOver(at)
+      equal(await offsetOf(at.side, 'quiet-late', 'quiet-rare'), 500)
+    },
+  },
+  split: {
+    title: 'a split transaction has its transactional id and its offsets',
+    async happen(job) {
+      await job.start()
+      await job.lag()
+      await source.produce('split-orders', { generate: { count: 5 }, transaction: { id: 'transfers', end: 'commit' } })
+      await everywhere(at =>
+        eventually(
+          async () => match(JSON.stringify(await job.failOver(at, '?validate_only=true')), /"transfers".*405/),
+          POLL,
+        ),
+      )
+    },
+    async check(job, at) {
+      const producers = (await job.failOver(at)).flatMap(row => row.split_transactions?.producers ?? [])
+      deepEqual(
+        producers.map(each => [each.transactional_id, each.first_offset, each.last_offset]),
+        [['transfers', 400, 405]],
+      )
+    },
+  },
+}
+
+const jobs = new Map<string, Promise<Job>>()
+
+before(async () => {
+  if (skip) return
+  const [near = 0, port = 0] = await freePorts(2)
+  const [driver, started] = await opened.all([
+    JavaDriver.start({ version: '4.3.1' }),
+    startLaggingLine(near, port),
+  ] as const)
+  line = started
+  const joined = async (): Promise<ModeDestination> => {
+    const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
+    return { mode: 'joined', node: await opened.add(startJoinedNode(cluster)), side: kafkaSide(driver, cluster) }
+  }
+  const starts = [
+    startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` }),
+    joined(),
+    startClientMode(opened, driver),
+  ] as const
+  await Promise.allSettled(starts)
+  const [behind, ...both] = await Promise.all(starts)
+  destinations = both
+  bootstrap = behind.bootstrap
+  source = kafkaSide(driver, behind.cluster)
+  for (const [name, { happen }] of Object.entries(EVENTS)) {
+    const job = new Job(name)
+    jobs.set(
+      name,
+      happen(job).then(() => job),
+    )
+  }
+  // An event that fails to happen fails its own tests.
+  await Promise.allSettled(jobs.values())
+  await behind.cluster.node(1).kill()
+})
+after(() => opened.close())
+
+for (const mode of ['joined', 'client'])
+  for (const [name, { title, check }] of Object.entries(EVENTS))
+    test(`${mode}: ${title}`, { skip }, async t => {
+      const [job, at] = [await jobs.get(name), destinations.find(each => each.mode === mode)]
+      ok(job && at)
+      await check(job, at, t)
+    })
