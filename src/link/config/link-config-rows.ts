@@ -121,7 +121,7 @@ const syncRows = {
   ),
   'consumer.offset.rewind.max.ms': ms(
     900_000,
-    'How far a failover may rewind groups to the recovery point. Beyond that, they keep their latest offsets. ' +
+    'How far a failover may rewind groups to the recovery point. It gives up the topics that are further behind. ' +
       "It also limits how long a mirror keeps records for them after the source's deletion. With 0, the link takes recovery points only for an objective or progress topics.",
     0,
   ),

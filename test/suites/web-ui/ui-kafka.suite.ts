@@ -69,3 +69,15 @@ test('both are failed over during an outage of Kafka, and written to afterwards'
   await page.locator('.grid-row', { hasText: 'payments' }).getByText('stopped', { exact: true }).waitFor()
   deepStrictEqual(window.complaints, [])
 })
+
+test('the report of that failover is there after a reload', { skip }, async () => {
+  const { page } = window
+  await page.reload()
+  await page.getByRole('link', { name: 'Failover report' }).click()
+  const report = page.getByRole('region', { name: 'Failover report' })
+  await report.getByText('Failed over 2 topics').waitFor()
+  await report.getByText('what the source accepted after its last response').waitFor()
+  const folder = process.env['LOCKSTEP_SCREENSHOTS']
+  if (folder) await page.screenshot({ path: `${folder}/failover-report.png`, fullPage: true })
+  deepStrictEqual(window.complaints, [])
+})

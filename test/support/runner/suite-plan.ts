@@ -52,6 +52,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'failover/other-administrators',
   'failover/promote',
   'failover/readiness',
+  'failover/recovery-events',
   'failover/recovery-points',
   'interfaces/alerts',
   'interfaces/apply',
