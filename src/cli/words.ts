@@ -9,16 +9,7 @@ export const counted = (count: number, noun: string): string => `${grouped(count
 /** Digits in groups of three. */
 export const grouped = (value: number): string => value.toLocaleString('en-US', { maximumFractionDigits: 0 })
 
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
-
-/** Bytes with three digits: "1.53 MB". */
-export function byteText(bytes: number): string {
-  let value = bytes
-  let unit = 0
-  for (; value >= 999.5 && unit < UNITS.length - 1; unit++) value /= 1000
-  const digits = unit === 0 || value >= 99.95 ? 0 : value >= 9.995 ? 1 : 2
-  return `${value.toFixed(digits)} ${UNITS[unit]}`
-}
+export { byteText } from '../core/byte-text.ts'
 
 /** "75%, 3 min 20 s left (1,000 of 4,000 records remaining)". */
 export const catchUpDetails = (catchUp: CatchUp): string =>

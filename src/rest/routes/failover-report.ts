@@ -4,6 +4,7 @@ import { operationsOf } from '../operation.ts'
 import { describeCluster } from '../ports.ts'
 import { segment } from '../resource-urls.ts'
 import { LinkParams } from '../schemas/envelope.ts'
+import { failoverSummary } from '../schemas/failover-text.ts'
 import { FailoverReportData } from '../schemas/mirrors.ts'
 import { alterData } from './mirror-responses.ts'
 
@@ -17,11 +18,14 @@ export function failoverReportRoutes(app: RestApp, context: RestContext): void {
       const base = admitWhenReady(context, request, [describeCluster])
       const link = `${base}/links/${segment(request.params.link_name)}`
       const { timeMs, rows } = context.engine.describeFailover(request.params.link_name)
+      const data = rows.map(row => alterData(row, { self: `${link}/mirrors`, withPartitions: false }))
+      const { lost, repeated, risks } = failoverSummary(data)
       return {
         kind: 'KafkaFailoverReportData' as const,
         metadata: { self: `${link}/failover-report`, resource_name: null },
         time_ms: timeMs,
-        data: rows.map(row => alterData(row, { self: `${link}/mirrors`, withPartitions: false })),
+        summary: { lost, repeated, findings: risks.map(({ full }) => full) },
+        data,
       } satisfies FailoverReportData
     },
   )

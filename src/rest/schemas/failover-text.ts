@@ -1,4 +1,5 @@
-/** Sums up the rows of a failover or its dry run, for the CLI and the web UI. Pure. */
+/** Sums up the rows of a failover or its dry run, for the CLI and the stored report. Pure. */
+import { byteText } from '../../core/byte-text.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
@@ -40,9 +41,9 @@ const FIRST: readonly string[] = [
 /** The text on repeated records says most of what these say. */
 const LAST: readonly string[] = ['GROUPS_REWOUND', 'GROUPS_NOT_SYNCED', 'ENDS_WITH_MARKER'] satisfies WarningCode[]
 
-export function failoverSummary(rows: readonly AlterRow[], byteText: (bytes: number) => string): FailoverSummary {
+export function failoverSummary(rows: readonly AlterRow[]): FailoverSummary {
   const accepted = rows.filter(row => !row.error_code)
-  return { lost: lostText(accepted), repeated: repeatedText(accepted), risks: risksOf(rows, byteText) }
+  return { lost: lostText(accepted), repeated: repeatedText(accepted), risks: risksOf(rows) }
 }
 
 function lostText(rows: readonly AlterRow[]): string {
@@ -107,7 +108,7 @@ interface Finding {
   readonly meaning?: string
 }
 
-function risksOf(rows: readonly AlterRow[], byteText: (bytes: number) => string): Risk[] {
+function risksOf(rows: readonly AlterRow[]): Risk[] {
   const split = rows.flatMap(row => row.split_transactions?.producers ?? [])
   const producers = [...new Set(split.map(each => each.transactional_id ?? `producer ${each.producer_id}`))]
   const ofSplit = sentences(

@@ -243,6 +243,8 @@ export type AlterMirrorsResponse = Static<typeof AlterMirrorsResponse>
 export const FailoverReportData = item('KafkaFailoverReportData', {
   /** When the last of the topics stopped. Null if no mirror of the link is failed over. */
   time_ms: nullable(Type.Integer()),
+  /** Sentences for people, with one finding for each cause. */
+  summary: Type.Object({ lost: Type.String(), repeated: Type.String(), findings: Type.Array(Type.String()) }),
   /** For each mirror that a failover has stopped, the row of that failover's response. */
   data: Type.Array(AlterMirrorsData),
 })

@@ -1,6 +1,5 @@
 /** The stored report of the mirrors that a failover has stopped. */
 import type { FailoverReportData } from '../../rest/schemas/mirrors.ts'
-import { FailoverSummary } from '../actions/failover-summary.tsx'
 import { Findings } from '../actions/findings.tsx'
 import { call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'
@@ -22,7 +21,18 @@ export function LinkFailover({ link }: { readonly link: string }) {
         <p>
           Failed over {counted(report.data.length, 'topic')} by <Moment ms={report.time_ms} />.
         </p>
-        <FailoverSummary rows={report.data} />
+        <dl class="facts">
+          <dt>Lost</dt>
+          <dd>{report.summary.lost}</dd>
+          <dt>Repeated</dt>
+          <dd>{report.summary.repeated}</dd>
+          {report.summary.findings.map(text => (
+            <>
+              <dt>Check</dt>
+              <dd>{text}</dd>
+            </>
+          ))}
+        </dl>
       </div>
       <details>
         <summary>Details</summary>

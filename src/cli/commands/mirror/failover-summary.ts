@@ -4,7 +4,7 @@ import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
 import { styled } from '../../printable-terminal.ts'
 import { singleLine, wrapText } from '../../text-width.ts'
-import { byteText, counted } from '../../words.ts'
+import { counted } from '../../words.ts'
 
 /** The command can print two more lines: the announcement of a dry run, and an error. */
 const LINES_MAX = 23
@@ -26,7 +26,7 @@ export function printFailoverSummary({ terminal }: CommandContext, rows: readonl
   const section = (heading: string, lines: readonly string[]): string[] =>
     lines.map((line, index) => (index === 0 ? styled(terminal, 'bold', heading.padEnd(INDENT.length)) : INDENT) + line)
   const text = (heading: string, value: string): string[] => section(heading, wrap(value, INDENT.length))
-  const { lost, repeated, risks } = failoverSummary(rows, byteText)
+  const { lost, repeated, risks } = failoverSummary(rows)
   const hasEffect = rows.some(row => !row.error_code && row.partitions.length > 0)
   const before = [
     ...wrap(frame.headline, 0),
