@@ -149,6 +149,11 @@ test('M5–M11: verbs answer 200 with a row per topic, dry runs change nothing',
       ['none', false],
     ],
   )
+  const report = (await read(`${L}/failover-report`, own.failoverReport)) as typeof rows
+  deepStrictEqual(
+    report.data.map(row => row.mirror_topic_name),
+    ['payments'],
+  )
   for (const [name, kind] of [
     ['reverse-and-start-mirror', 'KafkaReverseAndStartMirror'],
     ['reverse-and-pause-mirror', 'KafkaReverseAndPauseMirror'],

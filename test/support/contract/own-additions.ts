@@ -49,6 +49,12 @@ export const linkSubjectList = listOf(
   item('KafkaLinkSubjectData', { subject: filled, state: filled }),
 )
 
+export const failoverReport = item('KafkaFailoverReportData', {
+  time_ms: orNull(whole),
+  summary: fields({ lost: filled, repeated: filled, findings: many(filled) }),
+  data: many(fields({ mirror_topic_name: filled, warnings: many(text) })),
+})
+
 export const historyList = listOf(
   'KafkaMirrorStateChangeList',
   item('KafkaMirrorStateChange', {

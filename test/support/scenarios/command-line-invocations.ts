@@ -81,6 +81,7 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('mirror promote orders --link west --wait=110s', /orders/),
   invocation('mirror state-transition-error list orders --link west', /^There are no errors\.\n$/),
   invocation('mirror failover --pattern pay.* --link west --wait=110s', /payments +0 +/),
+  invocation('mirror failover-report --link west', /^Failed over 1 topic of link "west"/),
   invocation('mirror failover payments --link west', /^Error: 1 of 1 topic was refused/, { status: 1 }),
   invocation('mirror reverse-and-start orders --link west', /^Error: 1 of 1 topic was refused\n$/, { status: 1 }),
   invocation('mirror reverse-and-pause orders --link west', /^Error: 1 of 1 topic was refused\n$/, { status: 1 }),
