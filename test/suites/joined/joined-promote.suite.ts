@@ -261,7 +261,15 @@ test('with a Kafka broker down a mirror is released to the other one, and the on
   const { blockers, warnings } = await other.fence.preview(topicId, 'promote')
   deepStrictEqual(
     [blockers.size, warnings],
-    [0, ['broker 2 is out of sync for 1 of its partitions and will catch up when it returns']],
+    [
+      0,
+      [
+        {
+          code: 'BROKER_UNAVAILABLE',
+          message: 'broker 2 is out of sync for 1 of its partitions and will catch up when it returns',
+        },
+      ],
+    ],
   )
   await other.fence.handOver({ topicId, action: 'promote', plan, endOffsets: [0], configs: new Map() })
   strictEqual(leaderOf(other, 'invoices'), 1)
