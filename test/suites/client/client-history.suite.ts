@@ -157,7 +157,11 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     await here.deleteRecords('kept', { 0: -1 })
     strictEqual((await verifyMirrors(node, 'archive', ['kept'])).outcome, 'INCOMPLETE')
     await there.produce('kept', { generate: { count: 5 } })
-    await caughtUp('kept', independent)
+    await eventually(async () => {
+      strictEqual((await offsetsOf(here, 'kept'))[1], (await offsetsOf(there, 'kept'))[1])
+      const { health, text } = await healthOf('kept', independent)
+      match(`${health} ${text}`, /^DEGRADED RECORDS_DELETED_EARLY: partition 0 starts at offset 23000/)
+    }, WAIT)
     const { code, text } = await cli('verify kept --link archive')
     ok(code !== 0)
     match(text, /deleted records that are within its retention\.ms/)
