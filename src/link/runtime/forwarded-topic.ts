@@ -136,17 +136,16 @@ export class ForwardedTopic {
     if (!isDenied && result.errorCode !== ErrorCode.POLICY_VIOLATION) return result
     const nowMs = this.#parts.clock.monotonicMs()
     // A cutover or a reverse blocks writes at the source, and the producer must outlast that.
-    if (this.#held || !this.#following || nowMs - this.#releasedMs < UNBLOCK_MS)
+    // A node that does not know the partition yet has not replayed the state, and may have missed the hold too.
+    if (this.#held || !this.#following || !metrics || nowMs - this.#releasedMs < UNBLOCK_MS)
       return { kind: 'unsent', message: `${this.#subject(record)} is being switched over.` }
     const cause = isDenied
       ? `the link's principal may not write to source topic '${record.sourceTopic}'. ` +
         'Grant it WRITE at the source, or remove a DENY ACL that overrides the grant.'
       : `the source refuses writes: ${result.message}`
     const message = `${this.#subject(record)} cannot forward records, because ${cause}`
-    if (metrics) {
-      metrics.refusal = { atMs: nowMs, message: cause.replace(/\.$/, '') }
-      this.#refused.add(metrics)
-    }
+    metrics.refusal = { atMs: nowMs, message: cause.replace(/\.$/, '') }
+    this.#refused.add(metrics)
     this.#refusals.log({ topic: record.mirrorTopic, reason: message })
     return { ...result, errorCode: ErrorCode.POLICY_VIOLATION, message }
   }
