@@ -237,6 +237,7 @@ class SimulatedSourceCluster implements SourceCluster {
         const found =
           typeof spec === 'object' && log.batches.find(({ header }) => header.maxTimestamp >= spec.timestampMs)
         if (found) return [partition, Math.max(log.logStartOffset, found.header.baseOffset)]
+        if (log.lacksHighWatermark) throw new SourceError('retriable', 'simulated: OFFSET_NOT_AVAILABLE')
         return [partition, query.isolation === 'read_committed' ? log.lastStableOffset : log.highWatermark]
       }),
     )

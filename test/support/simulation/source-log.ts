@@ -231,6 +231,11 @@ export class SourceLog {
     if (first) this.#epochs = [{ ...first, startOffset: this.logStartOffset }, ...rest]
   }
 
+  /** A new leader then refuses to report its latest offset, which would have moved back (KIP-207). */
+  get lacksHighWatermark(): boolean {
+    return this.highWatermark < this.#committed
+  }
+
   /** Followers catch up soon after an election. Returns true if that has raised the high watermark. */
   settleAfterElection(nowMs: number): boolean {
     if (nowMs - this.#electedMs < electionMs || this.highWatermark >= this.#committed) return false
